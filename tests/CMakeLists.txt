@@ -113,7 +113,8 @@ if(TARGET rcs_tools_common)
   foreach(name cluster/cluster_view cluster/health_check explain/explanation_common
                explain/explanation_leader explain/explanation_member explain/explanation_session
                explain/remedies process/supervised_command csv/csv sql/csv_table
-               csv/csv_numbers csv/text_encoding table/csv_values table/json_records
+               csv/csv_cells csv/csv_file csv/csv_numbers csv/text_encoding
+               table/csv_values table/json_records table/row_repeats
                sql/sql_output sql/statements table/index_builds)
     target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/${name}.cpp)
   endforeach()

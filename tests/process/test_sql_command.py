@@ -272,20 +272,25 @@ class Scripts(SqlCommand):
 
     def test_scripts_as_editors_save_them(self):
         self.sql(stdin="\ufeffcreate table t(a);\r\ninsert into t values ('ä');\r\n")
-        self.sql(stdin="insert into t values ('ö');\r\n".encode('utf-16'))
+        wide = "insert into t values ('ö');\r\n".encode('utf-16')
+        self.assertIn('line 1 is not UTF-8', self.refusal(stdin=wide, code=2))
+        self.sql('import', '--encoding', 'utf-16', '-', stdin=wide)
         self.assertEqual(self.rows('select a from t'), [('ä',), ('ö',)])
 
 
 class Import(SqlCommand):
     def test_csv_as_people_save_it(self):
         table = 'id;item;price\r\n1;grüner Tee;2.50\r\n2;"a;""b""";\r\n'
-        for i, content in enumerate((table.encode(), table.encode('utf-8-sig'),
-                                     table.encode('utf-16'), table.encode('latin-1'),
-                                     table.replace(';"a', ',"a').replace('1;', '1,').replace(
-                                         'Tee;', 'Tee,').replace(';\r', ',\r').replace(
-                                             '2;', '2,').replace('id;item;', 'id,item,').encode())):
+        commas = 'id,item,price\r\n1,grüner Tee,2.50\r\n2,"a;""b""",\r\n'
+        for i, (text, encoding) in enumerate(((table, 'utf-8'), ('\ufeff' + table, 'utf-8'),
+                                              (table, 'utf-16'), (table, 'latin1'),
+                                              (commas, 'utf-8'))):
             name = f't{i}'
-            out = self.sql('import', self.file(name + '.csv', content))
+            path = self.file(name + '.csv', text.encode(encoding))
+            options = () if encoding == 'utf-8' else ('--encoding', encoding)
+            if options:
+                self.assertIn('--encoding', self.refusal('import', path, code=2))
+            out = self.sql('import', *options, path)
             self.assertEqual(out, f'imported 2 rows into {name}\n')
             self.assertEqual(self.rows(f'select * from {name}'),
                              [(1, 'grüner Tee', 2.5), (2, 'a;"b"', None)])
@@ -298,19 +303,20 @@ class Import(SqlCommand):
                      'no' if text is not None else '')
         path = self.file('again.csv', self.sql('-o', 'csv', 'select * from t'))
         self.sql('create table again(id integer primary key, a text)')
-        self.sql('import', path)
+        self.assertIn('--raftcs-csv', self.refusal('import', path, code=2))
+        self.sql('import', '--raftcs-csv', path)
         self.assertEqual([a for _, a in self.rows('select * from again')], texts)
 
     def test_what_does_not_fit_is_refused_with_its_line(self):
         self.sql('create table t(id integer primary key, price real)')
-        for content, why in (('id,price\n1,2.5\n2,"3,5"\n', 'line 3: "3,5" is not a number'),
+        for content, why in (('id,price\n1,2.5\n2,"3,5"\n', "line 3: column price: '3,5'"),
                              ('Prices,\nid,price\n1,2\n', 'line 1 has no name for column 2'),
                              ('id,cost\n1,2\n', 'no column cost'),
                              ('id,price\n1,2,3\n', 'line 2 has 3 values'),
                              ('id,price\n1,"2\n', 'line 2 has a double quote')):
             self.assertIn(why, self.refusal('import', '-', 't', stdin=content, code=2))
-        error = self.refusal('import', '-', 't', stdin='id,price\n1,2\n1,3\n')
-        self.assertIn('line 3: UNIQUE constraint failed: t.id. Nothing was imported', error)
+        error = self.refusal('import', '-', 't', stdin='id,price\n1,2\n1,3\n', code=2)
+        self.assertRegex(error, r'line 3: it repeats the key \(id\) of line 2.*Nothing was imp')
         self.assertEqual(self.rows('select count(*) from t'), [(0,)])
         self.sql('import', '--decimal-comma', '-', 't', stdin='price;id\n"1.234,5";1\n')
         self.sql('import', '--no-header', '-', 't', stdin='2,3.5\n')
@@ -411,11 +417,12 @@ class Import(SqlCommand):
                  [(9.123456789012345,), (0.30000000000000004,)], ''),
                 ('Name;Preis, netto\nTee;1,50\n', ('--decimal-comma',), [('Tee', 1.5)], ''),
                 ('a,b\ntea,"1,200"\n', ('--thousands-comma',), [('tea', 1200)], ''),
-                ('Name;Preis, netto\nTee;1,50\n', (), [('Tee', '1,50')], "',' would fit too"),
-                ('preis;menge\n1,50;1.200\n', (), [('1,50', '1.200')], 'menge has 1.200'),
+                ('a,b\n1,secret \n', (), [(1, 'secret ')], '--trim'),
+                ('a,b\n1,secret \n', ('--trim',), [(1, 'secret')], ''),
+                ('a,b\nx,1.1\ny,1.10\n', (), [('x', '1.1'), ('y', '1.10')], 'the same number'),
+                ("a,b\n1,X'00'\n2,plain\n", (), [(1, "X'00'"), (2, 'plain')], 'as text'),
                 ('"v","n"\n"1.10",1\n', (), [('1.10', 1)], 'v was kept as text'),
                 ('"v"\n"1.10"\n"1.1"\n', (), [('1.10',), ('1.1',)], 'kept as text'),
-                ('v\n1.10\n1.1\n', (), [(1.1,), (1.1,)], 'the same number'),
                 ('n\tt\n1\t"A" live\n2\t"B\n3\t12"\n', (),
                  [(1, '"A" live'), (2, '"B'), (3, '12"')], 'line 2 has a double quote'),
                 ('n,t\n1,"A" live\n', (), [(1, '"A" live')], 'as written'),
@@ -423,11 +430,11 @@ class Import(SqlCommand):
                 ('a\tb\nAnn\tBath\n', ('--separator', 'tab'), [('Ann', 'Bath')], ''),
                 ('a,b\n1,2\n,\n', (), [(1, 2)], 'line 3; --keep-empty-rows'),
                 ('a\n1\n\n2\n\n', (), [(1,), (2,)], 'line 3; --keep-empty-rows'),
-                ('a\n1\n\n2\n\n', ('--keep-empty-rows',), [(1,), (None,), (2,)], ''),
-                ('a;menge\nx;1.200\n', (), [('x', 1.2)], 'if that means 1200'),
+                ('a\n1\n\n2\n', ('--keep-empty-rows',), [(1,), (None,), (2,)], ''),
+                ('a;menge\nx;1.200\n', ('--thousands-comma',), [('x', 1.2)], ''),
                 ('x,y\n.5,.\n-.25,.e+1\n', (), [(0.5, '.'), (-0.25, '.e+1')], ''),
-                ('x\n9.1234567890123456789\n', (), [('9.1234567890123456789',)], 'a REAL column'),
-                ("'@id,'-x\n1,2\n", (), [(1, 2)], '("@id" INTEGER, "-x" INTEGER)'),
+                ('x\n9.1234567890123456789\n', (), [('9.1234567890123456789',)], 'kept as text'),
+                ("'@id,'-x\n1,2\n", ('--raftcs-csv',), [(1, 2)], '("@id" INTEGER, "-x" INTEGER)'),
                 (',name\n0,tea\n', (), [(0, 'tea')], 'column1'),
                 ('title\nHome | Shop\nAbout\n', (), [('Home | Shop',), ('About',)], 'one value'),
                 ('name\nDoe, J\n', ('--separator', 'none'), [('Doe, J',)], ''))):
@@ -437,28 +444,42 @@ class Import(SqlCommand):
         for text, options, why in (('a||b\n', ('--separator', '||'), 'one ASCII character'),
                                    ('a,b\n1,"x\n2,12" y\n', (), 'line 2 has a double quote'),
                                    ('-- a dump\n/* of t */ BEGIN;\nCOMMIT;\n', (), 'is SQL'),
-                                   ('DROP TABLE t;\n', (), 'is SQL')):
+                                   ('DROP TABLE t;\n', (), 'is SQL'),
+                                   ('Name;Preis, netto\nTee;1,50\n', (), '--separator'),
+                                   ('a;b\nTee;1.200\n', (), "line 2: column b: '1.200'"),
+                                   ('a,b,c\n1,one,x\n2,tw', (), 'line 3 has 2 values for 3')):
             self.assertIn(why, self.refusal('import', *options, '-', 't', stdin=text, code=2))
+        self.assertNotIn('t', self.sql('.tables').split())
 
     def test_exact_csv(self) -> None:
         text = "a,b,c,d\nann ,'-' is a dash, 1,X'00'\n ,x,2,X'01'\n"
-        notes = self.run_sql('import', '-', 'repaired', stdin=text)[1]
-        self.assertRegex(notes, 'line 2: column b .*--exact')
-        self.sql('import', '-', 't', '--exact', stdin=text)
+        self.assertRegex(self.refusal('import', '-', 't', stdin=text, code=2),
+                         'line 2: column b: .*--exact')
+        self.sql('import', '-', 't', '--exact', stdin=text + '\\N,,,\n,,,\n')
         self.assertEqual(self.rows('select * from t'),
-                         [('ann ', "'-' is a dash", ' 1', "X'00'"), (' ', 'x', '2', "X'01'")])
+                         [('ann ', "'-' is a dash", ' 1', "X'00'"), (' ', 'x', '2', "X'01'"),
+                          ('\\N', None, None, None), (None,) * 4])
 
-    def test_a_repair_merges_no_rows(self) -> None:
-        for rule, first, second in (('primary key (k) on conflict replace', 'ann', 'ann '),
-                                    ('unique (n, k) on conflict ignore', "'=a", '=a')):
+    def test_a_repeated_key_is_refused(self) -> None:
+        for rule in 'primary key (k) on conflict replace', 'unique (n, k) on conflict ignore':
             self.sql(f'drop table if exists t; create table t(k text, n int, {rule})')
-            text = f'n,,K\n1,,{first}\n1,,{second}\n'
-            self.assertRegex(self.refusal('import', '-', 't', stdin=text, code=2),
-                             'line 3 would have the same k as line 2.*--exact')
-            self.sql('import', '-', 't', '--exact', stdin=text)
-            self.assertEqual(self.rows('select k from t order by rowid'), [(first,), (second,)])
-        self.sql('import', '-', 't', stdin='k,n\nb,1\nb ,2\nc,\nc ,\n')
+            text = 'n,,K\n1,,ann\n1,,ann \n'
+            self.assertRegex(self.refusal('import', '--trim', '-', 't', stdin=text, code=2),
+                             'line 3: it repeats the key .* of line 2')
+            self.sql('import', '-', 't', stdin=text)
+            self.assertEqual(self.rows('select k from t order by rowid'), [('ann',), ('ann ',)])
+        self.sql('import', '-', 't', stdin='k,n\nb,1\nb,2\nc,\nc,\n')
         self.assertEqual(self.rows('select count(*) from t'), [(6,)])
+
+    def test_an_empty_cell_gets_the_default_only_on_request(self) -> None:
+        self.sql('create table t(id integer primary key not null, stock int not null default 100, '
+                 'region_name text, raw blob)')
+        text = "id,Stock,Region Name,raw\n,,Wales,X'00'\n,5,,\\x01\n"
+        self.assertRegex(self.refusal('import', '-', 't', stdin=text, code=2),
+                         'line 2: column Stock is empty.*--empty-as-default')
+        self.sql('import', '--empty-as-default', '-', 't', stdin=text)
+        self.assertEqual(self.rows('select id, stock, region_name, hex(raw) from t'),
+                         [(1, 100, 'Wales', '00'), (2, 5, None, '01')])
 
     def test_values_of_all_types_come_back(self) -> None:
         self.sql("create table t(i int, r real, t text, b blob); create table old as select * from "
@@ -467,7 +488,7 @@ class Import(SqlCommand):
                  "600) insert into t select i, pow(3.1, i - 300), 'a', randomblob(3) from n")
         text = self.sql('-o', 'csv', 'select * from t')
         for name in ('old', 'new'):
-            self.sql('import', '--keep-empty-rows', '-', name, stdin=text)
+            self.sql('import', '--raftcs-csv', '-', name, stdin=text)
             self.assertEqual(self.rows(f'select * from t except select * from {name}'), [])
 
     def test_a_script_written_for_sqlite(self) -> None:  # kLongLiteralBytes, kLiteralPartBytes

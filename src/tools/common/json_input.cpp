@@ -20,7 +20,8 @@ using Json = nlohmann::ordered_json;
 
 class JsonReader : public nlohmann::json_sax<Json> {
  public:
-  explicit JsonReader(size_t depth_max) : depth_max_(depth_max), open_(1) {}
+  JsonReader(size_t depth_max, RepeatedKeys repeats)
+      : depth_max_(depth_max), repeats_(repeats), open_(1) {}
   Json take() { return std::move(open_.front().items.front()); }
 
   bool null() override { return add(nullptr); }
@@ -37,7 +38,11 @@ class JsonReader : public nlohmann::json_sax<Json> {
   bool start_object(size_t /*size*/) override { return open(); }
   bool key(string_t& name) override {
     Container& object = open_.back();
-    object.next = object.positions.try_emplace(std::move(name), object.items.size()).first->second;
+    const auto [entry, is_new] = object.positions.try_emplace(std::move(name), object.items.size());
+    if (!is_new && repeats_ == RepeatedKeys::refuse)
+      throw BadJson("has two values for the key " + Json(entry->first).dump(-1, ' ', true) +
+                    "; remove one");
+    object.next = entry->second;
     return true;
   }
   bool end_object() override {
@@ -78,6 +83,7 @@ class JsonReader : public nlohmann::json_sax<Json> {
   }
 
   const size_t depth_max_;
+  const RepeatedKeys repeats_;
   std::vector<Container> open_;  // the result, then each unfinished array or object
 };
 
@@ -162,8 +168,8 @@ std::string written_json(const Json& value) {
   return text;
 }
 
-Json read_json(std::string_view text, size_t depth_max) {
-  JsonReader reader(depth_max);
+Json read_json(std::string_view text, size_t depth_max, RepeatedKeys repeats) {
+  JsonReader reader(depth_max, repeats);
   Json::sax_parse(text, &reader);
   return reader.take();
 }

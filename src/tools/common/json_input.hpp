@@ -21,10 +21,13 @@ class BadJson : public std::runtime_error {
 inline constexpr size_t kJsonDepthMax = 33;  // the 32 of a call, and {"base64": "..."}
 inline constexpr size_t kTypedJsonDepthMax = kJsonDepthMax + 64;  // and a value of the type json
 
-// Objects keep their order, and a repeated key has its last value. A float may be meant as an
+enum class RepeatedKeys { keep_last, refuse };
+
+// Objects keep their order. A float may be meant as an
 // integer or a decimal, so it is kept as written, in a binary value. Convert it with one of the
 // functions below once its type is known. Throws BadJson.
-nlohmann::ordered_json read_json(std::string_view text, size_t depth_max = kJsonDepthMax);
+nlohmann::ordered_json read_json(std::string_view text, size_t depth_max = kJsonDepthMax,
+                                 RepeatedKeys repeats = RepeatedKeys::keep_last);
 
 // The text of a value from read_json, without white space and with its numbers as written.
 std::string written_json(const nlohmann::ordered_json& value);

@@ -2,16 +2,15 @@
 #include "common/pairs.hpp"
 
 #include <algorithm>
-#include <cstdint>
 
 #include "common/api.hpp"
+#include "common/payload.hpp"
 #include "common/text.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace tools {
 
 namespace {
-
-constexpr std::string_view kMark = "\xef\xbb\xbf";  // the byte order mark
 
 [[noreturn]] void refuse(size_t line, const std::string& why) {
   throw Failure(kUsage, "line " + std::to_string(line) + " of the input " + why);
@@ -19,25 +18,10 @@ constexpr std::string_view kMark = "\xef\xbb\xbf";  // the byte order mark
 
 // In UTF-16 and UTF-32, each tab and line end has a zero byte next to it.
 bool is_wide(std::string_view text) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) return true;
+  if (raftcs::detail::has_utf16_mark(text)) return true;
   const size_t mark = text.find_first_of("\t\n");
   if (mark == std::string_view::npos) return false;
   return (mark > 0 && text[mark - 1] == '\0') || (mark + 1 < text.size() && text[mark + 1] == '\0');
-}
-
-// Checks only the structure. Text that fails just a stricter check is in no other encoding either.
-bool looks_like_utf8(std::string_view text) {
-  int following = 0;
-  for (const char c : text) {
-    const auto byte = static_cast<uint8_t>(c);
-    const bool follows = (byte & 0xc0) == 0x80;
-    if (follows != (following > 0) || byte >= 0xf8) return false;
-    if (follows)
-      --following;
-    else if (byte >= 0x80)
-      following = byte >= 0xf0 ? 3 : byte >= 0xe0 ? 2 : 1;
-  }
-  return following == 0;
 }
 
 // Spreadsheets quote a field that contains a comma, a quote or a tab.
@@ -65,10 +49,10 @@ struct Remark {
 };
 
 std::string field_of(std::string_view field) {
-  std::string out = tsv_escape(field);
+  const std::string out = tsv_escape(field);
   // A first key that begins with the mark would lose it when it is read.
-  if (out.starts_with(kMark)) out.replace(0, kMark.size(), "\\xef\\xbb\\xbf");
-  return out;
+  const std::string_view rest = raftcs::detail::without_utf8_mark(out);
+  return rest.size() == out.size() ? out : std::string("\\xef\\xbb\\xbf").append(rest);
 }
 
 }  // namespace
@@ -78,7 +62,7 @@ PairLines read_pair_lines(std::string_view text) {
     refuse(1,
            "is UTF-16, not UTF-8: save the file as UTF-8 and load it again (a zero byte that is "
            "meant is written \\x00)");
-  if (text.starts_with(kMark)) text.remove_prefix(kMark.size());
+  text = raftcs::detail::without_utf8_mark(text);
   const char end = text.find('\n') == std::string_view::npos ? '\r' : '\n';
   PairLines out;
   Remark quoted, spaced, foreign;
@@ -96,7 +80,7 @@ PairLines read_pair_lines(std::string_view text) {
     const std::string_view key = line.substr(0, tab), value = line.substr(tab + 1);
     if ((key.starts_with('"') && key.ends_with('"')) || is_quoted(value)) quoted.add(number);
     if (key.starts_with(' ') || key.ends_with(' ')) spaced.add(number);
-    if (!looks_like_utf8(line)) foreign.add(number);
+    if (!is_utf8(line)) foreign.add(number);
     out.pairs.emplace_back(tsv_unescape(key), tsv_unescape(value));
   }
   quoted.tell(

@@ -2,9 +2,11 @@
 #include "common/value_input.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <utility>
 
+#include "common/api.hpp"
 #include "common/json_input.hpp"
 #include "common/payload.hpp"
 #include "common/text.hpp"
@@ -83,6 +85,26 @@ std::optional<std::string> bytes_of_literal(std::string_view text) {
 
 }  // namespace
 
+int64_t duration_unit_ns(const std::string& unit) {
+  if (unit.empty()) return 0;
+  if (unit == "ns") return 1;
+  if (unit == "us") return 1'000;
+  if (unit == "ms") return 1'000'000;
+  if (unit == "s") return 1'000'000'000;
+  throw Failure(kUsage, "--duration-unit takes s, ms, us or ns");
+}
+
+void refuse_hidden_digits(std::string_view number, const std::string& path) {
+  const size_t exponent = std::min(number.find('e'), number.find('E'));
+  if (exponent == std::string_view::npos || number.find_first_of("123456789") > exponent) return;
+  const size_t decimals = exponent - std::min(number.find('.'), exponent - 1) - 1;
+  const double power = std::strtod(std::string(number.substr(exponent + 1)).c_str(), nullptr);
+  if (power > static_cast<double>(decimals))
+    throw WrongArguments(path + ": '" + value_excerpt(number) +
+                         "' ends in zeros, or was rounded, as spreadsheets do. Write the number "
+                         "with all its digits");
+}
+
 const ValueType& without_optional(const ValueType& type) {
   return type.kind == ValueType::Kind::optional ? type.parts[0] : type;
 }
@@ -114,6 +136,9 @@ void ValueInput::convert(const ValueType& type, Json& value, const std::string& 
     return;
   }
   if (std::optional<Json> scalar = mongo_scalar(type, value)) value = std::move(*scalar);
+  if (!options_.has_exact_forms() &&
+      (type.format == "decimal" || (type.kind == Kind::integer && value.is_binary())))
+    refuse_hidden_digits(unquoted_json(value), path);
   if (type.format == "timestamp") convert_timestamp(value, path);
   if (type.format == "date") convert_date(value);
   if (type.format == "duration") convert_duration(value, path);
@@ -172,20 +197,24 @@ void ValueInput::convert_duration(Json& value, const std::string& path) {
   }
   const int64_t unit_ns = std::max<int64_t>(options_.duration_unit_ns, 1);
   if (unit_ns == 1 && text == "-9223372036854775808") return;  // its magnitude is no int64_t
-  const bool is_import = options_.is_import();
+  const bool has_option = options_.source != ValueSource::json_argument;
   const std::optional<int64_t> ns = duration_of_number(text, unit_ns);
   if (!ns)
     throw WrongArguments(path + " is not of type duration: " + value_excerpt(text) +
-                         ". Write whole nanoseconds, PT6M15S or 00:06:15, without months or years" +
-                         (is_import ? "; --duration-unit sets another unit for numbers" : ""));
+                         ". Write PT6M15S or 00:06:15, without months or years, or " +
+                         (has_option ? "a number with --duration-unit, down to whole nanoseconds"
+                                     : "whole nanoseconds"));
   value = *ns;
   if (options_.duration_unit_ns != 0 || *ns == 0) return;
-  const bool is_below_a_second = *ns / 1'000'000'000 == 0;
-  if (!is_below_a_second && options_.source != ValueSource::flat_rows) return;
+  if (!options_.has_exact_forms())
+    throw WrongArguments(path + ": '" + text +
+                         "' has no unit, and may be seconds, milliseconds or nanoseconds. Give "
+                         "--duration-unit s, ms, us or ns, or write a duration such as PT6M15S");
+  if (*ns / 1'000'000'000 != 0) return;
   warn(path, text,
-       is_import ? "was read as nanoseconds. For another unit, such as the milliseconds of pandas, "
-                   "import the file with --duration-unit"
-                 : "was read as nanoseconds. To name the unit, write a duration such as PT0.5S");
+       has_option
+           ? "was read as nanoseconds. For another unit, import the file with --duration-unit"
+           : "was read as nanoseconds. To name the unit, write a duration such as PT0.5S");
 }
 
 void ValueInput::convert_bytes(const ValueType& type, Json& value, const std::string& path) {
@@ -198,11 +227,18 @@ void ValueInput::convert_bytes(const ValueType& type, Json& value, const std::st
       has_fixed_size ? text.size() != type.max : is_flat && !text.starts_with("0x");
   if (bytes && is_literal) {
     value = Json::object({{"base64", to_base64(*bytes)}});
-  } else if (bytes || (is_flat && !text.empty())) {
-    std::string remark = R"(was taken as text, and not decoded. Write bytes as {"base64": "..."})";
-    if (options_.source == ValueSource::command_line) remark += " inside --json";
-    warn(path, text, remark);
+    return;
   }
+  // `sql -o json` writes a blob as bare base64, and pandas as b'...'.
+  const bool may_be_encoded =
+      is_flat && !has_fixed_size && !text.empty() && (from_base64(text) || text.starts_with("b'"));
+  if (options_.keeps_text || (!bytes && !may_be_encoded)) return;
+  if (is_flat || options_.source == ValueSource::call_words)
+    throw WrongArguments(
+        path + ": '" + value_excerpt(text) +
+        R"(' is that text, or encoded bytes. Write bytes as {"base64": "..."})" +
+        (is_flat ? ", or give --exact to keep the text" : ", and text as a string, inside --json"));
+  warn(path, text, R"(was taken as text, and not decoded. Write bytes as {"base64": "..."})");
 }
 
 void ValueInput::warn(const std::string& path, std::string_view value, std::string_view remark) {

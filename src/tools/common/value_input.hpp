@@ -1,7 +1,7 @@
 // value_input.hpp: converts values that other programs wrote to the JSON form of their type.
 //
 // Without options, a value that is already valid stays as it is, because scripts and idempotency
-// keys depend on that. It gets a warning if it was probably meant otherwise.
+// keys depend on that. A value with two readings is refused, unless its source has exact forms.
 #pragma once
 
 #include <cstdint>
@@ -14,18 +14,22 @@
 namespace tools {
 
 enum class ValueSource {
-  command_line,   // an argument of a call, which --json can replace
-  json_argument,  // an argument that is always JSON
-  exported_rows,  // objects with "key" and "row"
-  flat_rows,      // CSV or flat JSON, which raftcs did not write
+  call_words,     // the arguments of `invoke`
+  call_json,      // the same, with --json
+  flat_rows,      // CSV or flat JSON
+  json_argument,  // a key or a row for `raftcs table`, in exact forms
+  exported_rows,  // objects with "key" and "row", in exact forms
 };
 
 struct ValueOptions {
-  ValueSource source = ValueSource::command_line;
+  ValueSource source = ValueSource::json_argument;
   int64_t duration_unit_ns = 0;  // 0: the user has named no unit
   bool assumes_utc = false;
+  bool keeps_text = false;  // --exact
 
-  // Only the command that imports has options for the two fields above.
+  bool has_exact_forms() const {
+    return source == ValueSource::json_argument || source == ValueSource::exported_rows;
+  }
   bool is_import() const {
     return source == ValueSource::exported_rows || source == ValueSource::flat_rows;
   }
@@ -65,6 +69,11 @@ class ValueInput {
   size_t line_ = 0;
   std::vector<Warning> warnings_;
 };
+
+// Parses the value of --duration-unit. Returns 0 if it is empty. Throws Failure(kUsage).
+int64_t duration_unit_ns(const std::string& unit);
+// Throws WrongArguments for a number such as 1.23457E+11, whose exponent stands for digits.
+void refuse_hidden_digits(std::string_view number, const std::string& path);
 
 const ValueType& without_optional(const ValueType& type);
 // Also finds a field by an old name. Returns null if there is none.

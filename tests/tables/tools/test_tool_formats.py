@@ -43,7 +43,8 @@ class Formats(unittest.TestCase):
         for key, content, options in (
                 ('007', HEADER + LINE, 'id'), ('65b9', json.dumps(mongo), '_id'),
                 ('s', sheet,
-                 'id --ignore-fields column1 --decimal-comma --assume-utc --duration-unit s')):
+                 'id --ignore-fields column1 --decimal-comma --assume-utc --duration-unit s '
+                 '--encoding utf-16')):
             self.assertEqual(self.load(content, f'--key-fields {options}'), '')
             self.assertEqual(self.get(key), ROW)
 
@@ -51,24 +52,30 @@ class Formats(unittest.TestCase):
         self.cluster.must('table', 'import', 'shop', 'counts', '/dev/stdin', '--key-fields',
                           'name,n', stdin='n\ttotal\tname\n2\t5\tx\n')
         self.assertEqual(self.get('["x",2]', 'counts'), 5)
-        self.load(json.dumps(ROW), '--key-fields note')
+        self.load(json.dumps(ROW), '--key-fields note --duration-unit ns')
         self.assertEqual(self.get('é'), ROW)
 
     def test_empty_cells(self):
-        said = self.load(f'{HEADER}e,{ROW["at"]},0,,,\nq,{ROW["at"]},0,,1,""\n')
-        self.assertRegex(said, 'line 2: column cents.*default')
+        self.load(f'{HEADER}e,{ROW["at"]},0,,,\nq,{ROW["at"]},0,,1,""\n',
+                  '--key-fields id --empty-as-default')
         self.assertEqual([self.get('e')['cents'], self.get('e')['note'], self.get('q')['note']],
                          [7, None, ''])
-        self.assertIn('as empty text', self.load(f'{HEADER}"q","{ROW["at"]}","0","","1",""'))
+        self.assertIn('is empty text', self.load(f'{HEADER}"q","{ROW["at"]}","0","","1",""'))
+
+    def test_an_encoding_is_not_guessed(self):
+        content = (HEADER + LINE.replace('é', 'Иван')).encode('windows-1251')
+        self.assertRegex(self.load(content, code=2), 'line 2 is not UTF-8.*--encoding')
+        self.load(content, '--key-fields id --encoding windows-1251')
+        self.assertEqual(self.get('007')['note'], 'Иван')
 
     def test_the_advice_for_a_spreadsheet_works(self):
         self.assertIn('as CSV', self.load(b'PK\3\4\x14\0\xff', '', code=2))
         for content in (HEADER + LINE, json.dumps({'id': 'j', **ROW})):
             self.assertIn('--key-fields', self.load(content, '', code=2))
-            self.load(content)
+            self.load(content, '--key-fields id --duration-unit ns')
 
     def test_a_wrong_line_or_a_dry_run_imports_nothing(self):
-        good = HEADER + LINE.replace('007', 'never') * 1200
+        good = HEADER + ''.join(LINE.replace('007', f'never{n}') for n in range(1200))
         for line, text in ((LINE[:-5], '5 values for 6'), ('x,' + LINE, '7 values for 6'),
                            (HEADER, 'repeats the header'), (LINE[3:], "'id' is empty"),
                            (LINE.replace('01-31', '02-30'), 'timestamp'), ('"x', 'never closed')):
@@ -80,7 +87,7 @@ class Formats(unittest.TestCase):
 
     def test_an_import_warns_of_doubtful_values(self):
         line = json.dumps({'key': 'w', 'row': {**ROW, 'took': 375000, 'raw': '\\xdeadbeef'}})
-        said = self.load(f'{line}\n{line}', '')
+        said = self.load(line + '\n' + line.replace('"w"', '"x"'), '')
         self.assertRegex(said, r"line 1: row.took: '375000' \(and 1 more\).*--duration-unit")
         self.assertRegex(said, 'row.raw.*not decoded')
         self.assertEqual(self.get('w')['took'], 375000)
@@ -99,14 +106,19 @@ class Formats(unittest.TestCase):
         for words, result, warning in (
                 (['time', '2026-01-31 08:30:00+00'], f'"{ROW["at"]}"', '^$'),
                 (['span', 'PT6M15S'], '375000000000', '^$'),
-                (['span', '375000'], '375000', 'nanoseconds'),
-                (['raw', binary], '{"base64":"eyJiYXNlNjQiOiJBUDg9In0="}', 'as text.*--json'),
+                (['span', '375', '--duration-unit', 'us'], '375000', '^$'),
                 (['raw', '--json', f'[{binary}]'], binary, '^$'),
-                (['raw', 'null'], '{"base64":"bnVsbA=="}', 'absent'),
                 (['raw', '"a"'], '{"base64":"ImEi"}', 'quotes')):
             done = self.cluster.must('invoke', 'shop', *words)
             self.assertEqual(done.stdout.strip(), result)
             self.assertRegex(done.stderr, warning)
+        for words, remedy in ((['span', '375000'], '--duration-unit'),
+                              (['span', '--json', '[375000]'], '--duration-unit'),
+                              (['raw', binary], '--json'), (['raw', 'null'], '--json'),
+                              (['set', '["a",1]', '1.2E+5'], 'all its digits')):
+            done = self.cluster.cli('invoke', 'shop', *words)
+            self.assertEqual(done.returncode, 2, words)
+            self.assertIn(remedy, done.stderr)
 
 
 if __name__ == '__main__':

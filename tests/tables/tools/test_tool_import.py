@@ -137,14 +137,14 @@ class Import(unittest.TestCase):
             status = Path(f'/proc/{tool.pid}/status').read_text()
             peaks_kib.append(int(re.search(r'VmHWM:\s*(\d+)', status)[1]))
 
-        line = b'{"key":["b",0],"row":0' + b' ' * 8000 + b'}\n'
+        line = b'{"key":["b",%d],"row":0' + b' ' * 8000 + b'}\n'
         environment = {**os.environ, 'ASAN_OPTIONS': 'quarantine_size_mb=0'}
         for count in (200, 3000):
             self.relay.before_storing = [measure]
             with subprocess.Popen([support.CLI, '-e', self.relay.address, '--timeout', '60000',
                                    'table', 'import', 'shop', 'counts'], env=environment,
                                   stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as tool:
-                tool.communicate(line * count)
+                tool.communicate(b''.join(line % n for n in range(count)))
             self.assertEqual(tool.returncode, 0)
         self.assertLess(peaks_kib[1] - peaks_kib[0], 12_000)
 

@@ -9,7 +9,7 @@ class RepairAdvice(unittest.TestCase):
     def test_the_advice_for_a_doubtful_value_names_no_option(self):
         with TableCluster(1) as cluster:
             start_shop(cluster)
-            cluster.must('invoke', 'shop', 'put', '1.5', SAMPLE)
+            cluster.must('invoke', 'shop', 'put', '1.5', SAMPLE, '--duration-unit', 'ns')
             for fields, advice in (('{"when": "2026-01-31 08:30:00"}', 'has no time zone'),
                                    ('{"span": "soon"}', 'PT6M15S'),
                                    ('{"span": 5}', 'was read as nanoseconds'),

@@ -62,7 +62,7 @@ class Tables(unittest.TestCase):
         self.assertEqual(self.pins(), 0)
 
     def test_round_trip_without_code_and_across_a_rename(self):
-        self.cluster.must('invoke', 'shop', 'put', '1.5', SAMPLE)
+        self.cluster.must('invoke', 'shop', 'put', '1.5', SAMPLE, '--duration-unit', 'ns')
         self.table('import', 'accounts', stdin='{"key":"a","row":{"owner":"x","cents":1}}')
         before = self.table('export')
         self.assertIn(f'{{"table":"samples","key":"1.5","row":{SAMPLE}}}\n', before)
@@ -87,10 +87,13 @@ class Tables(unittest.TestCase):
                 {'key': 'ü', 'row': {'owner': '', 'cents': 2}}]
         lines = [json.dumps(each, ensure_ascii=False) for each in rows]
         for content in ('\r\n\r\n'.join(lines).encode('utf-8-sig'), '\r'.join(lines).encode(),
-                        '\r\n'.join(lines).encode('utf-16'), '\n'.join(lines).encode('cp1252'),
                         json.dumps(rows, indent=2).encode(), '\n# x\n'.join(lines).encode()):
             self.file.write_bytes(content)
             self.assertIn('imported 2 rows', self.table('import', 'accounts', self.file))
+            self.assertEqual(json.loads(self.table('scan', 'accounts', '-o', 'json')), rows)
+        for encoding in 'utf-16', 'cp1252':
+            self.file.write_bytes('\r\n'.join(lines).encode(encoding))
+            self.table('import', 'accounts', self.file, '--encoding', encoding)
             self.assertEqual(json.loads(self.table('scan', 'accounts', '-o', 'json')), rows)
 
     def test_a_wrong_row_imports_nothing(self):

@@ -38,7 +38,8 @@ class Values(unittest.TestCase):
         return self.gateway.ask('POST', f'/v1/services/shop/{method}', body.encode())
 
     def invoke(self, *words):
-        return self.cluster.must('--timeout', 30_000, 'invoke', 'shop', *words).stdout.strip()
+        return self.cluster.must('--timeout', 30_000, 'invoke', '--duration-unit', 'ns', 'shop',
+                                 *words).stdout.strip()
 
     def test_values_pass_exactly(self):
         self.assertEqual(self.invoke('put', '1.5', SAMPLE), SAMPLE)
@@ -56,7 +57,8 @@ class Values(unittest.TestCase):
     def test_a_wrong_value_is_named(self):
         for field, value, expected in WRONG:
             sample = {**USUAL, field: value}
-            done = self.cluster.cli('invoke', 'shop', 'put', 1, json.dumps(sample))
+            done = self.cluster.cli('invoke', 'shop', 'put', 1, json.dumps(sample),
+                                    '--duration-unit', 'ns')
             answer = self.post('put', json.dumps([1, sample]))
             self.assertEqual((done.returncode, answer.status), (2, 400), field)
             for text in (done.stderr, answer.json()['detail']):

@@ -1,9 +1,8 @@
 // csv_test.cpp: reading CSV files as people and spreadsheets save them, and mapping them to tables.
-#include "raftcs/csv/csv.hpp"
-
 #include <gtest/gtest.h>
 
-#include "common/api.hpp"
+#include "common/msgpack.hpp"
+#include "raftcs/csv/csv_file.hpp"
 #include "raftcs/csv/text_encoding.hpp"
 #include "raftcs/sql/csv_table.hpp"
 #include "raftcs/table/json_records.hpp"
@@ -11,129 +10,110 @@
 namespace tools::TEST_FILE {
 namespace {
 
-// Joins the cells with bars. A cell without a value is shown as ~.
-std::string text_of(const std::vector<CsvRow>& rows) {
+using std::string_view_literals::operator""sv;
+
+TextSource source_of(std::string_view bytes, size_t block_bytes = 1 << 16,
+                     const std::string& encoding = "") {
+  return [=] { return decoded_text(blocks_of(bytes, block_bytes), encoding); };
+}
+
+// Joins the names and cells with bars. A cell without a value is shown as ~.
+std::string read(const TextSource& source, const CsvOptions& options = {}) {
+  CsvFile file(source, options);
   std::string out;
-  for (const CsvRow& row : rows) {
+  for (const CsvColumn& column : file.columns()) out += column.name + "|";
+  file.rewind();
+  for (CsvRow row; file.next(row);) {
     out += std::to_string(row.line) + ":";
-    for (const auto& cell : row.cells) out += cell.value_or("~") + "|";
+    for (const CsvColumn& column : file.columns()) {
+      const CsvCell& cell = row.cells[column.position];
+      out += (cell.is_null() ? "~" : cell.text) + "|";
+    }
   }
   return out;
 }
 
-std::string read(std::string_view text) { return text_of(read_csv(text, csv_separator(text))); }
-
 template <class Call>
-std::string refusal_of(const Call& call) {
+void expect_refusal(const Call& call, const std::string& part) {
   try {
     call();
-    return "";
+    ADD_FAILURE() << "not refused: " << part;
   } catch (const Failure& failure) {
     EXPECT_EQ(failure.exit_code(), kUsage);
-    return failure.what();
+    EXPECT_NE(std::string(failure.what()).find(part), std::string::npos) << failure.what();
   }
 }
 
-CsvTable table_of(std::string_view text, const CsvOptions& options = {}) {
-  return {read_csv(text, csv_separator(text)), options};
-}
-
-std::string types_of(std::string_view text, const CsvOptions& options = {}) {
-  CsvTable table = table_of(text, options);
-  table.choose_types();
+// The columns, the rows as they are sent, and the notes.
+std::string table_of(std::string_view text, const CsvOptions& options = {},
+                     const std::vector<TableColumn>& existing = {},
+                     const std::vector<UniqueKey>& keys = {}) {
+  const CsvTable table(source_of(text), options, existing, keys);
   std::string out;
   for (const TableColumn& column : table.columns()) out += column.name + " " + column.type + "|";
-  return out + text_of(table.rows());
+  for (const CsvTable::Row& row : table.rows()) out += json_of_msgpack(row.packed).value().dump();
+  for (const std::string& note : table.notes()) out += "\n" + note;
+  return out;
+}
+
+std::string rows_of(std::string_view text, const CsvOptions& options = {}) {
+  const std::string all = table_of(text, options);
+  return all.substr(0, all.find('\n'));
 }
 
 TEST(Csv, IsReadAlikeHoweverItWasSaved) {
-  const std::string wanted = "1:id|item|2:1|green tea|3:2|~|";
   for (const char* text :
-       {"id,item\n1,green tea\n2,\n", "id;item\r\n1;green tea\r\n2;\r\n",
+       {"id,item\n1,green tea\n2,\n", "\xef\xbb\xbfid;item\r\n1;green tea\r\n2;\r\n",
         "id\titem\r1\tgreen tea\r2\t", "\"id\",\"item\"\n\"1\", \"green tea\" \n2,\n,\n\n",
-        "id, item\n1 , green tea\n2, \n , \n"})
-    EXPECT_EQ(read(text), wanted) << text;
-  EXPECT_EQ(read("sep=;\r\nid;item, or two\r\n1;x\r\n"), "2:id|item, or two|3:1|x|");
+        "id, item \n1, green tea\n2, \n , \n", "id,item,\n1,green tea,\n2,,\n",
+        "id|item\n1|green tea|\n2||\n"})
+    EXPECT_EQ(read(source_of(text)), "id|item|2:1|green tea|3:2|~|") << text;
+  EXPECT_EQ(read(source_of("sep=;\r\nid;item, or two\r\n1;x\r\n")), "id|item, or two|3:1|x|");
+}
+
+TEST(Csv, ABlankIsPartOfTheSeparatorOnlyIfItFollowsAllOfThem) {
+  EXPECT_EQ(read(source_of("a, b\n1,  x \n")), "a|b|2:1| x |");
+  EXPECT_EQ(read(source_of("a,b\n1, x\n")), "a|b|2:1| x|");
+  EXPECT_EQ(read(source_of("a, b\n1, x\n2,y\n")), "a|b|2:1| x|3:2|y|");
 }
 
 TEST(Csv, CellsMayHaveAnythingInThem) {
-  EXPECT_EQ(read("a,b\n\"x,\"\"y\"\"\nz\",\"\"\n5\" pipe,1\n"),
-            "1:a|b|2:x,\"y\"\nz||4:5\" pipe|1|");
-  EXPECT_NE(refusal_of([] { read_csv("a\n1\n\"b\n", ','); }).find("line 3"), std::string::npos);
+  EXPECT_EQ(read(source_of("a,b\n\"x,\"\"y\"\"\nz\",\"\"\n5\" pipe,1\n")),
+            "a|b|2:x,\"y\"\nz||4:5\" pipe|1|");
+  EXPECT_EQ(read(source_of("\"a\",\"b;c\"\n\"1\",\"2;3\"\n")), "a|b;c|2:1|2;3|");
+  EXPECT_EQ(read(source_of("a\nx\0y\n"sv)), "a|2:x\0y|"sv);
+  EXPECT_EQ(read(source_of("a\nx;y\nx;z\n"), {.writer = CsvWriter::exact}), "a|2:x;y|3:x;z|");
 }
 
-TEST(Csv, EncodingsAreFoundOut) {
-  std::string note;
-  EXPECT_EQ(utf8_of("\xef\xbb\xbf"
-                    "a\n",
-                    "", &note),
-            "a\n");
-  EXPECT_EQ(utf8_of({"\xff\xfe"
-                     "a\0\xe4\0",
-                     6},
-                    "", &note),
-            "a\xc3\xa4");
-  EXPECT_EQ(utf8_of({"\0a\0\n", 4}, "", &note), "a\n");
-  EXPECT_EQ(utf8_of("a\rb\r", "", &note), "a\nb\n");
-  EXPECT_EQ(utf8_of("a\r\nb\r", "", &note), "a\r\nb\r");
-  EXPECT_EQ(note, "");
-  EXPECT_EQ(utf8_of("item\nblack tea;gr\xfcner Tee\n", "", &note),
-            "item\nblack tea;gr\xc3\xbcner Tee\n");
-  EXPECT_NE(note.find("line 2 has \"gr\xc3\xbcner\""), std::string::npos) << note;
-  EXPECT_NE(refusal_of([] {
-              std::string said;
-              utf8_of("gr\xc3\xbcn\n\xc3\xa4 \xfc", "", &said);
-            }).find("line 2 has a byte"),
-            std::string::npos);
-  EXPECT_EQ(utf8_of("\xfc", "CP437", &note), "\xe2\x81\xbf");
-  EXPECT_NE(refusal_of([] {
-              std::string said;
-              utf8_of("a\n\x81", "", &said);
-            }).find("line 2"),
-            std::string::npos);
-  EXPECT_NE(refusal_of([] {
-              std::string said;
-              utf8_of("a", "none", &said);
-            }).find("not known"),
-            std::string::npos);
-}
-
-TEST(Csv, OnlyWholeCharactersAreLineEnds) {
-  std::string note;
-  EXPECT_EQ(utf8_of("\xff\xfe\x0d\x01", "", &note), "č");
-}
-
-EncodedText in_blocks(std::string_view bytes, size_t size) {
-  return {[=](size_t number) {
-            return std::string(bytes.substr(std::min(number * size, bytes.size()), size));
-          },
-          ""};
+TEST(Csv, EncodingsAreNotGuessed) {
+  EXPECT_EQ(utf8_of("a\rb\r", ""), "a\nb\n");
+  EXPECT_EQ(utf8_of("a\r\nb\r", ""), "a\r\nb\r");
+  EXPECT_EQ(utf8_of("\xfc", "CP437"), "\xe2\x81\xbf");
+  EXPECT_EQ(utf8_of("ab", "CP1258"), "ab");
+  for (const char* name : {"utf-16", "utf-16le"}) EXPECT_EQ(utf8_of("\xff\xfe\x0d\x01", name), "č");
+  for (const std::string_view bytes : {"\xff\xfex\0"sv, "\0a\0\n"sv, "a\0\n\0"sv})
+    expect_refusal([&] { utf8_of(bytes, ""); }, "line 1 is not UTF-8");
+  for (const char* bytes : {"ü\n\xfc\n", "a\r\xc3", "a\r\n\xed\xa0\x80", "a\n\xf4\x90\x80\x80"})
+    expect_refusal([&] { utf8_of(bytes, ""); }, "line 2 is not UTF-8");
+  expect_refusal([] { utf8_of("a\n\x81", "windows-1252"); }, "line 2 is not windows-1252");
+  expect_refusal([] { utf8_of("a", "none"); }, "is unknown");
 }
 
 TEST(Csv, BlocksMayEndAnywhere) {
-  using std::string_view_literals::operator""sv;
-  for (const std::string_view bytes :
-       {"sep=;\r\na;b\r\n\"é\"\"\r\n😀\" ; x \r\n;\r\n1;\"\""sv, "a\tb\n\"x\"\t1\n\"y\" z\t2\n"sv,
-        "a,b\r\xfc,1\r"sv, "\xff\xfex\0\n\0\x3d\xd8\x00\xde"sv}) {
-    std::string note;
-    const std::string whole = utf8_of(bytes, "", &note);
-    for (size_t size = 3; size <= bytes.size(); ++size) {
-      const EncodedText text = in_blocks(bytes, size);
-      const CsvStream next =
-          stream_csv([&] { return text.open(); }, csv_separator(whole), {}, nullptr);
-      std::vector<CsvRow> rows;
-      for (CsvRow row; next(row);) rows.push_back(row);
-      EXPECT_EQ(text_of(rows), read(whole)) << size;
-      EXPECT_EQ(text.note(), note);
-    }
-  }
+  const std::pair<std::string_view, const char*> all[] = {
+      {"sep=;\r\na;b\r\n\"é\"\"\r\n😀\" ; x \r\n;\r\n1;\"\"", ""},
+      {"a\tb\n\"x\"\t1\n\"y\" z\t2\n", ""},
+      {"a,b\r\xfc,1\r", "latin1"},
+      {"\xff\xfex\0\n\0\x3d\xd8\x00\xde"sv, "utf-16"}};
+  for (const auto& [bytes, encoding] : all)
+    for (size_t size = 3; size <= bytes.size(); ++size)
+      EXPECT_EQ(read(source_of(bytes, size, encoding)), read(source_of(bytes, 99, encoding)));
 }
 
 TEST(JsonRecords, BlocksMayEndAnywhere) {
   const std::string_view bytes = "[{\"a\":\"\\\"}\"},\n// {\n\xef\xbb\xbf{\n}]";
   for (size_t size = 3; size <= bytes.size(); ++size) {
-    const EncodedText text = in_blocks(bytes, size);
-    JsonRecords records(text.open());
+    JsonRecords records(source_of(bytes, size)());
     std::string found;
     while (const auto record = records.next())
       found.append(std::to_string(record->line)).append(record->text);
@@ -145,79 +125,92 @@ TEST(CsvTable, ACommaMaySeparateThousands) {
   const char* text = "n,x\n\"1,200\",2.125\n";
   const char* advice =
       "give --thousands-comma if 1,200 means 1200, or --decimal-comma if 1,200 means 1.2";
-  CsvTable table = table_of(text);
-  table.choose_types();
-  ASSERT_EQ(table.notes().size(), 2U);
-  for (const std::string& note : table.notes()) EXPECT_TRUE(note.ends_with(advice)) << note;
-  EXPECT_TRUE(refusal_of([&] {
-                table_of(text).fit({{"n", "int"}, {"x", "real"}});
-              }).ends_with(advice));
-  EXPECT_EQ(types_of(text, {.has_thousands_comma = true}), "n INTEGER|x REAL|2:1200|2.125|");
+  EXPECT_TRUE(table_of("n,x\n\"1,200\",2\n").ends_with(advice));
+  expect_refusal([&] { table_of(text, {}, {{"n", "int"}, {"x", "real"}}); }, advice);
+  expect_refusal([&] { table_of(text); }, "line 2: column x: '2.125' is ambiguous");
+  EXPECT_EQ(table_of(text, {.notation = NumberNotation::thousands_comma}),
+            R"(n INTEGER|x REAL|["1200",2.125])");
 }
 
 TEST(CsvTable, AColumnHasTheTypeOfAllItsValues) {
-  EXPECT_EQ(types_of("a,b,c,d,e\n1,1.50,007,x,\n-2,3,8,1,\n"),
-            "a INTEGER|b REAL|c TEXT|d TEXT|e TEXT|2:1|1.50|007|x|~|3:-2|3|8|1|~|");
-  EXPECT_EQ(types_of("a,b,c,d\n99999999999999999999,12E3,+49,1.5E+10\n"),
-            "a TEXT|b TEXT|c TEXT|d REAL|2:99999999999999999999|12E3|+49|1.5E+10|");
-  EXPECT_EQ(types_of("a,b\n0.30000000000000004,0.1234567890123456789\n"),  // kDigitsKept
-            "a REAL|b TEXT|2:0.30000000000000004|0.1234567890123456789|");
-  CsvTable table = table_of("n\n1\n2\nn/a\n");
-  table.choose_types();
-  EXPECT_EQ(table.columns()[0].type, "TEXT");
-  ASSERT_EQ(table.notes().size(), 1U);
-  EXPECT_NE(table.notes()[0].find("line 4 has \"n/a\""), std::string::npos);
+  EXPECT_EQ(rows_of("a,b,c,d,e\n 1 ,1.50,007,x,\n-2,3,8,1,\n"),
+            R"(a INTEGER|b REAL|c TEXT|d TEXT|e TEXT|["1",1.5,"007","x",null])"
+            R"(["-2","3","8","1",null])");
+  EXPECT_TRUE(rows_of("a,b,c,d\n99999999999999999999,12E3,+49,1.5E+10\n")
+                  .starts_with("a TEXT|b TEXT|c TEXT|d REAL|"));
+  EXPECT_TRUE(rows_of("a,b\n0.30000000000000004,0.1234567890123456789\n")  // kDigitsKept
+                  .starts_with("a REAL|b TEXT|"));
+  EXPECT_TRUE(rows_of("a,b,c\n1,9007199254740993,9.50\n1.0,0.5,10.00\n")
+                  .starts_with("a TEXT|b TEXT|c REAL|"));
+  EXPECT_EQ(table_of("a,b\n1, 2026-01-31 \n"), R"(a INTEGER|b TEXT|["1","2026-01-31"])");
+  EXPECT_NE(table_of("n\n1\n2\nn/a\n").find("line 4 has \"n/a\""), std::string::npos);
 }
 
 TEST(CsvTable, DecimalCommasAreReadWhenAskedFor) {
   const char* text = "price;n\n1.234,50;1\n-3,5;2\n";
-  CsvTable table = table_of(text);
-  table.choose_types();
-  EXPECT_EQ(table.columns()[0].type, "TEXT");
-  ASSERT_EQ(table.notes().size(), 1U);
-  EXPECT_NE(table.notes()[0].find("--decimal-comma"), std::string::npos);
-  CsvOptions options;
-  options.has_decimal_comma = true;
-  EXPECT_EQ(types_of(text, options), "price REAL|n INTEGER|2:1234.50|1|3:-3.5|2|");
+  EXPECT_TRUE(table_of(text).starts_with("price TEXT|"));
+  EXPECT_NE(table_of(text).find("--decimal-comma"), std::string::npos);
+  EXPECT_EQ(table_of(text, {.notation = NumberNotation::decimal_comma}),
+            R"(price REAL|n INTEGER|[1234.5,"1"][-3.5,"2"])");
+  EXPECT_EQ(table_of("a;b\nx;1.200\ny;0.5\n"), R"(a TEXT|b REAL|["x",1.2]["y",0.5])");
 }
 
 TEST(CsvTable, InvalidInputIsRefusedWithItsLineNumber) {
   const std::pair<const char*, const char*> all[] = {
       {"", "no rows"},
+      {"a\n1\n\"b\n", "line 3 has a double quote"},
       {"a,b\n1,2\n3,4,5\n", "line 3 has 3 values for 2 columns"},
-      {"Orders,,\nid,item,n\n1,tea,2\n", "line 1 has no name for column 3, which line 2"},
+      {"a,b,c\nx,1,\ny,1,5,\n", "line 3 has 4 values for 3 columns"},
+      {"a,b\n1\n2,3\n",
+       "line 2 has 1 values for 2 columns. Either the row is cut off before column b"},
+      {"Orders,,\nid,item,n\n1,tea,2\n", "line 1 has no name for column 2, which line 2"},
       {"# orders\nid;item\n1;tea\n", "line 2 has 2 values for 1 columns"},
-      {"a,A\n1,2\n", "line 1 has the column A twice"}};
-  for (const auto& [text, why] : all)
-    EXPECT_NE(refusal_of([text = text] { table_of(text); }).find(why), std::string::npos) << text;
-  EXPECT_EQ(types_of("a,b,\n1,2,\n"), "a INTEGER|b INTEGER|2:1|2|");
-  const CsvTable table = table_of("a,b\n1\n2,3\n");
-  EXPECT_EQ(text_of(table.rows()), "2:1|~|3:2|3|");
-  EXPECT_EQ(table.notes().size(), 1U);
+      {"a,A\n1,2\n", "line 1 has the column A twice"},
+      {"a,b\n1,2\n\xef\xbb\xbf"
+       "a,b\n",
+       "line 3 repeats the header"},
+      {"a;b,c\nx;1,5\n", "--separator"},
+      {"a,b\n1,\\N\n", "line 2: column b: '\\N' is that text, or an absent value"},
+      {"a\tb\n1\tx\\ty\n", "begins an escape"},
+      {"a,b\n1,'=1\n", "line 2: column b: ''=1' is that text, or =1"},
+      {"a,'@b\n1,2\n", "line 1: column 2"},
+      {"a,b\n1,X'00'\n", "line 2: column b: 'X'00'' is that text, or a blob"}};
+  for (const auto& [text, why] : all) expect_refusal([text = text] { table_of(text); }, why);
 }
 
 TEST(CsvTable, IsMatchedToAnExistingTable) {
   const std::vector<TableColumn> columns{
-      {"id", "INTEGER"}, {"Item", "varchar(20)", true}, {"price", "real"}};
-  CsvTable table = table_of("item,ID\n,1\ntea,2\n");
-  table.fit(columns);
-  EXPECT_EQ(table.columns()[0].name, "Item");
-  EXPECT_EQ(text_of(table.rows()), "2:|1|3:tea|2|");
-  CsvTable numbers = table_of("item,price\na,\"1,5\"\n");
-  EXPECT_NE(refusal_of([&] { numbers.fit(columns); }).find("line 2: \"1,5\" is not a number"),
-            std::string::npos);
-  CsvTable other = table_of("1,tea\n2,coffee\n");
-  EXPECT_NE(refusal_of([&] { other.fit(columns); }).find("--no-header"), std::string::npos);
-  CsvOptions options;
-  options.has_header = false;
-  CsvTable plain = table_of("1,tea\n2,coffee\n", options);
-  plain.fit(columns);
-  EXPECT_EQ(plain.columns()[1].name, "Item");
-  EXPECT_EQ(text_of(plain.rows()), "1:1|tea|2:2|coffee|");
+      {"id", "INTEGER"}, {"Item_name", "varchar(20)", true}, {"price", "decimal", true, "7"}};
+  EXPECT_EQ(table_of("item-name,ID\n,1\ntea,2\n", {}, columns),
+            R"(Item_name varchar(20)|id INTEGER|["","1"]["tea","2"])");
+  EXPECT_EQ(table_of("1,tea\n", {.has_header = false}, columns),
+            R"(id INTEGER|Item_name varchar(20)|["1","tea"])");
+  const std::pair<const char*, const char*> all[] = {
+      {"id,price\n1,\"1,5\"\n", "line 2: column price: '1,5' is not a number"},
+      {"id,price\n1,\n", "--empty-as-default"},
+      {"id,price\n1,1.23457E+11\n", "rounded"},
+      {"id,price\n99999999999999999999,1\n", "more digits"},
+      {"id,price\n1.200,1\n", "ambiguous"},
+      {"id,item name\n1,Tea\n2,tea\n01.0,TEA\n",
+       "line 4: it repeats the key (id, Item_name) of line 2"},
+      {"1,tea\n2,coffee\n", "--no-header"}};
+  for (const auto& [text, why] : all)
+    expect_refusal(
+        [&, text = text] {
+          table_of(text, {}, columns, {{{"id", ""}, {"Item_name", "NOCASE"}}});
+        },
+        why);
 }
 
-TEST(CsvTable, TheFormulaEscapePrefixIsRemoved) {
-  EXPECT_EQ(text_of(table_of("a\n'=1+1\n''=1\n'-5\n'tis\n").rows()), "2:=1+1|3:'=1|4:'-5|5:'tis|");
+TEST(CsvTable, OnlyOurOwnOutputHasGuards) {
+  const char* text = "a\n'=1+1\n''=1\n'-5\n'tis\n";
+  EXPECT_EQ(rows_of(text, {.writer = CsvWriter::raftcs}),
+            R"(a TEXT|["=1+1"]["'=1"]["'-5"]["'tis"])");
+  EXPECT_EQ(rows_of(text, {.writer = CsvWriter::exact}),
+            R"(a TEXT|["'=1+1"]["''=1"]["'-5"]["'tis"])");
+  const CsvOptions own{.writer = CsvWriter::raftcs};
+  EXPECT_EQ(table_of("a\n1\n\"\"\n", own), R"(a INTEGER|["1"][null])");
+  expect_refusal([&] { table_of("a\nx\n\"\"\n", own); }, "is empty text, or NULL");
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ struct Case {
   std::string expected;   // JSON, or "refused"
   std::string message{};  // a part of the warning or the error
   CsvOptions csv{};
+  bool may_group_with_points = false;
 };
 
 void check(const Case& each, const ValueOptions& options) {
@@ -26,8 +27,9 @@ void check(const Case& each, const ValueOptions& options) {
   ValueInput input(options);
   std::string result = "refused", message;
   try {
+    const CsvColumn column{.label = "x", .may_group_with_points = each.may_group_with_points};
     Json value = options.source == ValueSource::flat_rows
-                     ? value_of_cell(type, {.text = each.given}, "x", each.csv, input).value()
+                     ? value_of_cell(type, {.text = each.given}, column, each.csv, input).value()
                      : read_json(each.given);
     input.convert(type, value, "x");
     encode_value(type, value, "x");
@@ -90,6 +92,16 @@ TEST(ValueInput, ValidValuesStayAsTheyAre) {
     check({type, value, value, warning}, {.source = ValueSource::exported_rows});
 }
 
+TEST(ValueInput, ArgumentsWithTwoReadingsAreRefused) {
+  const Case all[] = {{"duration", "3600", "refused", "--duration-unit"},
+                      {"duration", "0", "0"},
+                      {"int", "1e3", "refused", "rounded"},
+                      {"int", "1.5e1", "1.5e1"},
+                      {"decimal", R"("1.2E+5")", "refused", "rounded"},
+                      {"bytes", R"("\\x00")", "refused", "--json"}};
+  for (const Case& each : all) check(each, {.source = ValueSource::call_words});
+}
+
 TEST(ValueInput, CsvCells) {
   const Case all[] = {
       {"str", "007", R"("007")"},
@@ -101,16 +113,30 @@ TEST(ValueInput, CsvCells) {
       {"int", "1.23457E+11", "refused", "rounded"},
       {"int", "", "refused", "is empty"},
       {"float", "1,200", "refused", "--thousands-comma"},
-      {"float", "1,200", "1200", "", {.has_thousands_comma = true}},
-      {"float", "1,20", "refused", "--decimal-comma", {.has_thousands_comma = true}},
-      {"decimal", "1.234,50", R"("1234.50")", "", {.has_decimal_comma = true}},
-      {"float", "1.5", "refused", "decimal point", {.has_decimal_comma = true}},
-      {"float", "1.200", "1.200", "--decimal-comma", {.has_semicolons = true}},
+      {"float", "1,200", "1200", "", {.notation = NumberNotation::thousands_comma}},
+      {"float",
+       "1,20",
+       "refused",
+       "--decimal-comma",
+       {.notation = NumberNotation::thousands_comma}},
+      {"decimal", "1.234,50", R"("1234.50")", "", {.notation = NumberNotation::decimal_comma}},
+      {"float", "1.5", "refused", "decimal point", {.notation = NumberNotation::decimal_comma}},
+      {"float", "1.200", "refused", "--decimal-comma", {}, true},
+      {"float", " 1.200 ", "1.200"},
+      {"float", "1.23457E+11", "1.23457E+11"},
+      {"decimal", "1.23425E+03", R"("1.23425E+03")"},
+      {"decimal", "1.23457E+11", "refused", "rounded"},
+      {"date", " 2026-01-31 ", R"("2026-01-31")"},
+      {"str", " a", R"(" a")", "--trim"},
+      {"str", " a", R"("a")", "", {.trims = true}},
+      {"str", "\\N", "refused", "--exact"},
+      {"json", R"({"a":1,"a":2})", "refused", "two values"},
       {"bool", "t", "true"},
       {"bool", "FALSE", "false"},
-      {"duration", "2592000000", "2592000000", "--duration-unit"},
+      {"duration", "2592000000", "refused", "--duration-unit"},
       {"bytes", "\\xdeadbeef", R"({"base64":"3q2+7w=="})"},
-      {"bytes", "3q2+7w==", R"("3q2+7w==")", "not decoded"},
+      {"bytes", "3q2+7w==", "refused", "--exact"},
+      {"bytes", "plain text", R"("plain text")"},
       {R"(["optional","int"])", "\\N", "null"},
       {R"(["optional","str"])", "NULL", R"("NULL")", "as text"},
       {R"(["optional",["enum",["EU","NA"]]])", "NA", R"("NA")"},

@@ -1,60 +1,67 @@
-// csv.hpp: parses CSV, as people and spreadsheets write it, into rows of cells.
+// csv.hpp: splits CSV, as people and spreadsheets write it, into rows of cells.
 #pragma once
 
 #include <cstddef>
-#include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "raftcs/csv/csv_options.hpp"
 #include "raftcs/csv/text_window.hpp"
 
 namespace tools {
 
+std::string_view without_blanks(std::string_view text);
+
+struct CsvCell {
+  std::string text;  // without its double quotes
+  bool is_quoted = false;
+
+  bool is_null() const { return text.empty() && !is_quoted; }
+};
+
 struct CsvRow {
   size_t line = 1;  // the line on which the row starts
-  // An empty, unquoted cell is nullopt.
-  std::vector<std::optional<std::string>> cells;
-  std::vector<bool> are_quoted;  // for each cell
-  // What each repaired cell was in the file. It is empty or missing for the other cells.
-  std::vector<std::string> originals;
-
-  bool is_empty() const;
-  bool is_repaired(size_t column) const;
-  std::string_view as_written(size_t column) const;  // without its double quotes
-  void repair(size_t column, std::string text);
-  void erase(size_t column);
+  std::vector<CsvCell> cells;
+  bool is_padded = false;  // a blank or the line end follows each separator
 };
 
-struct CsvOptions {
-  bool has_header = true;
-  bool has_decimal_comma = false;    // numbers are written as 1.234,5
-  bool has_thousands_comma = false;  // numbers are written as 1,234.5
-  bool keeps_empty_rows = false;     // keep lines that contain only separators
-  bool has_semicolons = false;       // such files often write 1200 as 1.200
-  bool has_tabs = false;             // such files may have escapes instead of quotes
-  bool is_exact = false;  // text keeps unquoted blanks, and the apostrophe before a formula
+constexpr char kNoSeparator = '\xff';  // never occurs in UTF-8, so the file has one column
+
+struct CsvDialect {
+  char separator = ',';
+  bool is_exact = false;  // a blank outside double quotes is text, and a row of blanks is a row
+  bool has_quoting = true;
+  bool is_padded = false;  // the blank after a separator belongs to the separator
 };
-using CsvNotes = std::vector<std::string>;  // guesses that the user should check
 
-constexpr char kNoSeparator = '\0';  // the file has one column
-// Parses the value of --separator. Throws Failure(kUsage).
-char named_separator(std::string_view name);
+// Chooses among comma, semicolon, tab and bar by the first rows, unless the options or a leading
+// `sep=;` line name the separator. Throws Failure(kUsage) if several fit.
+CsvDialect csv_dialect(const TextSource& source, const CsvOptions& options);
 
-// Returns the separator that a leading `sep=;` line names. Without that line, chooses whichever of
-// comma, semicolon, tab and bar gives the first rows the same number of cells.
-char csv_separator(std::string_view text, const CsvOptions& options = {},
-                   CsvNotes* notes = nullptr);
+// Keeps one row in memory.
+class CsvReader {
+ public:
+  CsvReader(const TextSource& source, const CsvDialect& dialect);
 
-// Skips empty rows by default. An unterminated quote throws Failure(kUsage) with its line number.
-std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOptions& options = {},
-                             CsvNotes* notes = nullptr);
+  // Returns false at the end of the text. An unterminated quote throws Failure(kUsage).
+  bool next(CsvRow& row);
+  bool is_empty(const CsvRow& row) const;
+  // The first line with a cell that begins with a quote and does not end with one, or 0.
+  size_t stray_quote_line() const { return stray_quote_line_; }
 
-// Reads the next row that has a value. Returns false at the end, and throws like read_csv.
-using CsvStream = std::function<bool(CsvRow&)>;
-// Like read_csv, with one row in memory. Each call of `open` starts the text again.
-CsvStream stream_csv(const std::function<TextPieces()>& open, char separator,
-                     const CsvOptions& options, CsvNotes* notes);
+ private:
+  bool is_at(char wanted) { return text_.has(at_) && text_[at_] == wanted; }
+  bool is_at_line_end() { return !text_.has(at_) || text_[at_] == '\n' || text_[at_] == '\r'; }
+  bool is_at_cell_end() { return is_at_line_end() || text_[at_] == dialect_.separator; }
+  void skip_blanks();
+  bool read_quoted(std::string& out);
+
+  TextWindow text_;
+  CsvDialect dialect_;
+  size_t stray_quote_line_ = 0;
+  size_t at_ = 0;
+};
 
 }  // namespace tools

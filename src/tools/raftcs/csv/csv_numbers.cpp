@@ -38,9 +38,10 @@ std::string without_thousands_commas(std::string_view text) {
   return number != swapped && is_decimal(number) ? number : std::string(text);
 }
 
-std::string plain_number(std::string_view text, const CsvOptions& options) {
-  if (options.has_decimal_comma) return with_point(text);
-  return options.has_thousands_comma ? without_thousands_commas(text) : std::string(text);
+std::string plain_number(std::string_view text, NumberNotation notation) {
+  if (notation == NumberNotation::plain) return std::string(text);
+  return notation == NumberNotation::decimal_comma ? with_point(text)
+                                                   : without_thousands_commas(text);
 }
 
 std::string comma_advice(std::string_view text) {

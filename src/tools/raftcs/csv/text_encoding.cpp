@@ -6,199 +6,109 @@
 #include <algorithm>
 #include <cerrno>
 #include <memory>
-#include <optional>
 #include <utility>
 
-#include "common/api.hpp"
 #include "common/payload.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace tools {
 
 namespace {
 
-constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-
-// What the bytes of a file reveal about its encoding.
-struct ByteSurvey {
-  std::string start;  // the first bytes
-  size_t size = 0, line = 1;
-  size_t valid = 0, invalid = 0;  // non-ASCII characters of UTF-8, and other non-ASCII bytes
-  size_t first_invalid_line = 0;
-  bool has_zero = false, has_line_feed = false;
-
-  // Counts the first character of `bytes`, and returns its size.
-  size_t add(std::string_view bytes) {
-    if (bytes[0] == '\0') has_zero = true;
-    if (bytes[0] == '\n') has_line_feed = true;
-    if (bytes[0] == '\n' || (bytes[0] == '\r' && !bytes.starts_with("\r\n"))) ++line;
-    if ((bytes[0] & 0x80) == 0) return 1;
-    for (size_t length = 2; length <= 4; ++length) {
-      if (!is_utf8(bytes.substr(0, length))) continue;
-      ++valid;
-      return length;
-    }
-    if (invalid++ == 0) first_invalid_line = line;
-    return 1;
+class TextDecoder {
+ public:
+  TextDecoder(FileBlocks blocks, const EncodingOption& encoding)
+      : blocks_(std::move(blocks)),
+        has_option_(encoding.has_value()),
+        is_named_(!encoding.value_or("").empty()),
+        name_(is_named_ ? encoding.value_or("") : "UTF-8") {
+    const iconv_t handle = iconv_open("UTF-8", name_.c_str());
+    if (reinterpret_cast<intptr_t>(handle) == -1)
+      throw Failure(kUsage, "the encoding \"" + name_ + "\" is unknown; iconv -l lists the names");
+    converter_.reset(handle, iconv_close);
   }
+
+  bool operator()(std::string& out) {
+    if (is_invalid_)
+      throw BadText("is not " + name_ + " text. Save the file as UTF-8" +
+                    (has_option_ ? ", or name its encoding, as in --encoding windows-1252 or "
+                                   "--encoding utf-16"
+                                 : "") +
+                    ". Save a spreadsheet as CSV, and decompress a compressed file");
+    const std::string block = blocks_(number_++);
+    pending_ += block;
+    std::string text = convert(block.empty());
+    if (number_ == 1) {
+      text = std::string(raftcs::detail::without_utf8_mark(text));
+      // The ASCII characters of UTF-16 are valid UTF-8 too, each next to a zero byte.
+      if (!is_named_ && text.find('\0') < text.find_first_of("\r\n")) reject(text, 0);
+    }
+    // iconv lets code points above U+10FFFF pass.
+    if (!is_utf8(text)) {
+      size_t line = 0;
+      while (is_utf8(text.substr(line, text.find('\n', line) - line)))
+        line = text.find('\n', line) + 1;
+      reject(text, line);
+    }
+    out += text;
+    return is_invalid_ || !block.empty();
+  }
+
+ private:
+  std::string convert(bool is_last) {
+    std::string text;
+    char* in = pending_.data();
+    size_t left = pending_.size();
+    for (int error = E2BIG; error == E2BIG;) {
+      char part[1 << 14];
+      char* to = part;
+      size_t room = sizeof part;
+      // The call without input flushes a letter that waits for its accent, as in Windows-1258.
+      char** from = is_last && left == 0 ? nullptr : &in;
+      error = iconv(converter_.get(), from, &left, &to, &room) == SIZE_MAX ? errno : 0;
+      text.append(part, to);
+      is_invalid_ = error == EILSEQ || (error == EINVAL && is_last);
+    }
+    pending_.erase(0, pending_.size() - left);
+    return text;
+  }
+
+  void reject(std::string& text, size_t from) {
+    text.resize(from);
+    is_invalid_ = true;
+  }
+
+  FileBlocks blocks_;
+  bool has_option_, is_named_;
+  std::string name_;
+  std::shared_ptr<void> converter_;
+  std::string pending_;  // a character that continues in the next block
+  size_t number_ = 0;
+  bool is_invalid_ = false;  // after the text so far
 };
-
-ByteSurvey survey_bytes(const FileBlocks& blocks) {
-  size_t number = 0;
-  TextWindow bytes([&](std::string& out) {
-    const std::string block = blocks(number++);
-    out += block;
-    return !block.empty();
-  });
-  ByteSurvey survey{.start = std::string(bytes.substr(0, kUtf8Mark.size()))};
-  if (survey.start == kUtf8Mark) bytes.drop(kUtf8Mark.size());
-  while (bytes.has(0)) {
-    const size_t size = survey.add(bytes.substr(0, 4));
-    survey.size += size;
-    bytes.drop(size);
-  }
-  return survey;
-}
-
-// Without a byte order mark, UTF-16 is recognized by the zero byte in a leading ASCII character.
-std::string wide_encoding(std::string_view start, size_t size) {
-  if (start.starts_with("\xff\xfe")) return "UTF-16LE";
-  if (start.starts_with("\xfe\xff")) return "UTF-16BE";
-  if (size < 2 || size % 2 != 0) return {};
-  if (start[0] == '\0' && start[1] != '\0') return "UTF-16BE";
-  return start[0] != '\0' && start[1] == '\0' ? "UTF-16LE" : "";
-}
-
-// Shows the word with the first non-ASCII character, so that the user can check the guess.
-std::string guessed_encoding_note(TextPieces pieces) {
-  constexpr std::string_view kWordEnds = " \t\n\r,;\"'|";
-  TextWindow text(std::move(pieces));
-  size_t size = 0;
-  for (bool is_ascii = true; text.has(size);) {
-    if (kWordEnds.find(text[size]) == std::string_view::npos) {
-      if ((text[size++] & 0x80) != 0) is_ascii = false;
-    } else if (is_ascii) {
-      text.drop(std::exchange(size, 0) + 1);
-    } else {
-      break;
-    }
-  }
-  return "the input is not UTF-8 and was read as Windows-1252, so line " +
-         std::to_string(text.line()) + " has \"" + terminal_text(text.substr(0, size)) +
-         "\". If that is wrong, save it as UTF-8";
-}
 
 }  // namespace
 
-class EncodedText::Converter {
- public:
-  explicit Converter(const std::string& from) : handle_(iconv_open("UTF-8", from.c_str())) {
-    if (!is_open())
-      throw Failure(kUsage, "the encoding \"" + from + "\" is not known here; iconv -l lists them");
-  }
-  ~Converter() {
-    if (is_open()) iconv_close(handle_);
-  }
-  Converter(const Converter&) = delete;
-  Converter& operator=(const Converter&) = delete;
-
-  // Returns false if some bytes are invalid in this encoding. Sets `at` to the number of converted
-  // bytes, which leaves out an incomplete character at the end.
-  bool convert(std::string_view bytes, std::string& out, size_t& at) {
-    char part[1 << 14];
-    char* in = const_cast<char*>(bytes.data());  // iconv only reads it
-    for (size_t left = bytes.size(); left > 0;) {
-      char* to = part;
-      size_t room = sizeof part;
-      const bool is_done = iconv(handle_, &in, &left, &to, &room) != static_cast<size_t>(-1);
-      out.append(part, sizeof part - room);
-      at = bytes.size() - left;
-      if (!is_done && errno != E2BIG) return errno == EINVAL;
-    }
-    return true;
-  }
-
- private:
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): iconv_open says it so
-  bool is_open() const { return handle_ != reinterpret_cast<iconv_t>(-1); }
-  iconv_t handle_;
-};
-
-class EncodedText::Decoder {
- public:
-  explicit Decoder(const EncodedText& source) : source_(source) {
-    if (!source.encoding_.empty()) converter_.emplace(source.encoding_);
-  }
-
-  bool append_to(std::string& out) {
-    const bool is_first = number_ == 0;
-    const std::string block = source_.blocks_(number_++);
-    pending_ += block;
-    // A mark of UTF-8 may precede text that turns out to be Windows-1252.
-    if (is_first && !source_.advice_.empty()) remove_mark(pending_);
-    std::string text = converter_ ? "" : pending_;
-    size_t converted = text.size();
-    const bool is_valid = !converter_ || converter_->convert(pending_, text, converted);
-    pending_.erase(0, converted);
-    if (is_first) remove_mark(text);
-    if (!source_.has_line_feeds_) std::ranges::replace(text, '\r', '\n');
-    line_ += static_cast<size_t>(std::ranges::count(text, '\n'));
-    if (!is_valid || (block.empty() && !pending_.empty()))
-      throw Failure(kUsage, "line " + std::to_string(line_) + " is not " + source_.encoding_ +
-                                " text" + source_.advice_);
-    out += text;
-    return !block.empty();
-  }
-
- private:
-  static void remove_mark(std::string& text) {
-    if (text.starts_with(kUtf8Mark)) text.erase(0, kUtf8Mark.size());
-  }
-
-  const EncodedText& source_;
-  std::optional<Converter> converter_;
-  std::string pending_;  // a character that continues in the next block
-  size_t number_ = 0, line_ = 1;
-};
-
-EncodedText::EncodedText(FileBlocks blocks, const EncodingOption& encoding)
-    : blocks_(std::move(blocks)) {
-  const ByteSurvey survey = survey_bytes(blocks_);
-  has_line_feeds_ = survey.has_line_feed;
-  encoding_ = encoding.value_or("");
-  if (encoding_.empty()) encoding_ = wide_encoding(survey.start, survey.size);
-  if (!encoding_.empty() || survey.invalid == 0) return;
-  if (survey.has_zero)
-    throw Failure(kUsage,
-                  "the input is not text: save a spreadsheet as CSV, decompress a compressed file, "
-                  "and copy an encrypted database without encryption");
-  const std::string or_option = encoding ? ", or import it with --encoding" : "";
-  // Valid UTF-8 is rare in other encodings.
-  if (survey.valid > survey.invalid)
-    throw Failure(kUsage, "line " + std::to_string(survey.first_invalid_line) +
-                              " has a byte that is not UTF-8, and the rest is: correct the file" +
-                              or_option);
-  encoding_ = "WINDOWS-1252";
-  advice_ = ", nor UTF-8: save it as UTF-8" + or_option;
-  note_ = guessed_encoding_note(open()) + or_option;
-}
-
-TextPieces EncodedText::open() const {
-  return [decoder = std::make_shared<Decoder>(*this)](std::string& out) {
-    return decoder->append_to(out);
+FileBlocks blocks_of(std::string_view bytes, size_t block_bytes) {
+  return [=](size_t number) {
+    return std::string(bytes.substr(std::min(number * block_bytes, bytes.size()), block_bytes));
   };
 }
 
-std::string utf8_of(std::string_view bytes, const EncodingOption& encoding, std::string* note) {
-  const auto blocks = [bytes](size_t number) {
-    constexpr size_t kSize = 1 << 16;
-    return std::string(bytes.substr(std::min(number * kSize, bytes.size()), kSize));
-  };
-  const EncodedText encoded(blocks, encoding);
+TextPieces decoded_text(FileBlocks blocks, const EncodingOption& encoding) {
+  return TextDecoder(std::move(blocks), encoding);
+}
+
+std::string utf8_of(std::string_view bytes, const EncodingOption& encoding) {
+  TextWindow window(decoded_text(blocks_of(bytes), encoding));
   std::string text;
-  text.reserve(bytes.size());
-  const TextPieces append = encoded.open();
-  for (bool has_more = true; has_more;) has_more = append(text);
-  if (!encoded.note().empty()) *note = encoded.note();
+  while (window.has(0)) {
+    const std::string_view part = window.substr(0, 1 << 16);
+    text += part;
+    window.drop(part.size());
+  }
+  // An SQL comment ends only at a line feed.
+  if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
   return text;
 }
 

@@ -1,4 +1,4 @@
-// text_encoding.hpp: converts a text file from its encoding to UTF-8.
+// text_encoding.hpp: reads a text file as UTF-8, or converts it from the encoding the user names.
 #pragma once
 
 #include <functional>
@@ -10,33 +10,18 @@
 
 namespace tools {
 
-// Decodes the bytes as `encoding`, which is an iconv name. Without one, it detects UTF-8 and
-// UTF-16, and otherwise assumes Windows-1252 (a superset of Latin-1) and sets `note`. If all lines
-// end in a carriage return, they get line feeds instead. Throws Failure(kUsage) if the bytes are
-// invalid in the encoding. A command without the option --encoding passes nullopt.
-using EncodingOption = std::optional<std::string>;
-std::string utf8_of(std::string_view bytes, const EncodingOption& encoding, std::string* note);
-
 // Returns a block of a file by its number, or an empty string after the last block. A byte order
 // mark must fit into the first block.
 using FileBlocks = std::function<std::string(size_t number)>;
+FileBlocks blocks_of(std::string_view bytes, size_t block_bytes = 1 << 16);
 
-// Like utf8_of, with one block in memory. The constructor reads all blocks to detect the encoding.
-class EncodedText {
- public:
-  EncodedText(FileBlocks blocks, const EncodingOption& encoding);
+// The value of --encoding, which is an iconv name or empty. It is nullopt for a command without
+// that option.
+using EncodingOption = std::optional<std::string>;
 
-  TextPieces open() const;  // starts at the beginning, and refers to this object
-  const std::string& note() const { return note_; }
-
- private:
-  class Converter;
-  class Decoder;
-
-  FileBlocks blocks_;
-  std::string encoding_;  // empty: valid UTF-8
-  std::string advice_, note_;
-  bool has_line_feeds_ = false;
-};
+// The text has no byte order mark. Throws Failure(kUsage) for an unknown encoding.
+TextPieces decoded_text(FileBlocks blocks, const EncodingOption& encoding);
+// Returns the whole text. Throws Failure(kUsage) with the line of the first invalid byte.
+std::string utf8_of(std::string_view bytes, const EncodingOption& encoding);
 
 }  // namespace tools

@@ -22,7 +22,7 @@ namespace tools {
 namespace {
 
 struct Invocation {
-  std::string service, method, name;
+  std::string service, method, name, duration_unit;
   std::vector<std::string> words;
   std::optional<std::string> json;
   Freshness fresh;
@@ -89,14 +89,20 @@ int describe_service(const Context& context, const std::string& service) {
 }
 
 // Results are printed as JSON, but a word for a string is not read as JSON.
-void warn_of_json_words(const ServiceMethod& method, const Json& words, ValueInput& input) {
+void check_words(const ServiceMethod& method, const std::vector<std::string>& words,
+                 ValueInput& input) {
   for (size_t i = 0; i < std::min(words.size(), method.arguments.size()); ++i) {
     const ValueType& argument = method.arguments[i];
     const std::string& type = without_optional(argument).text;
-    if (type != "str" && type != "bytes") continue;
-    const auto word = words[i].get<std::string>();
+    const std::string& word = words[i];
+    if (type != "str" && type != "bytes") {
+      if (Json::accept(word)) read_json(word, kTypedJsonDepthMax, RepeatedKeys::refuse);
+      continue;
+    }
     if (word == "null" && argument.kind == ValueType::Kind::optional)
-      input.warn(argument.name, word, "was taken as text. Pass an absent value with --json");
+      throw WrongArguments(argument.name +
+                           R"(: 'null' is that text, or an absent value. Pass "null" or null )"
+                           "inside --json");
     if (word.starts_with('"') && Json::accept(word))
       input.warn(argument.name, word, "was taken with its double quotes. Pass JSON with --json");
   }
@@ -108,17 +114,19 @@ std::string payload_of(const Invocation& call, const ServiceMethod& method) {
   if (!method.is_query && !call.fresh.needs_leader())
     throw Failure(kUsage, method.name + " is a command; --stale and its bounds are for queries");
   try {
-    Json arguments = call.json ? read_json(*call.json, kTypedJsonDepthMax)
+    Json arguments = call.json ? read_json(*call.json, kTypedJsonDepthMax, RepeatedKeys::refuse)
                                : arguments_of_words(method, call.words);
-    ValueInput input;
-    if (!call.json) warn_of_json_words(method, arguments, input);
+    ValueInput input({.source = call.json ? ValueSource::call_json : ValueSource::call_words,
+                      .duration_unit_ns = duration_unit_ns(call.duration_unit)});
+    if (!call.json) check_words(method, call.words, input);
     input.convert_fields(method.arguments, arguments, "");
     std::string payload = (call.is_watch ? encode_named_call : encode_call)(method, arguments);
     for (const std::string& warning : input.warnings())
       std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
     return payload;
   } catch (const BadJson& bad) {
-    throw Failure(kUsage, std::string("the value of --json ") + bad.what());
+    throw Failure(kUsage,
+                  std::string(call.json ? "the value of --json " : "an argument ") + bad.what());
   } catch (const WrongArguments& wrong) {
     throw Failure(kUsage, escape_controls(wrong.what()));
   }
@@ -229,6 +237,10 @@ void add_invoke_command(CLI::App& app, Context& context) {
       command->add_option("ARGUMENTS", call->words, "strings as they are, other types as JSON");
   command->add_option("--json", call->json, "all arguments as one JSON object or array")
       ->excludes(words);
+  command
+      ->add_option("--duration-unit", call->duration_unit,
+                   "unit of durations that are numbers: s, ms, us or ns")
+      ->type_name("UNIT");
   command->add_flag("--watch", call->is_watch,
                     "print a query's result, and then each different one, until interrupted");
   add_freshness(command, &call->fresh);

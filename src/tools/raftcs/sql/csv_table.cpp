@@ -4,35 +4,35 @@
 #include <strings.h>
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cstdlib>
-#include <unordered_map>
+#include <deque>
 #include <utility>
 
-#include "common/api.hpp"
 #include "common/packing.hpp"
-#include "common/payload.hpp"
+#include "common/text.hpp"
 #include "raftcs/csv/csv_numbers.hpp"
 #include "raftcs/sql/sql_output.hpp"
+#include "raftcs/table/row_repeats.hpp"
 
 namespace tools {
 
 namespace {
-
-[[noreturn]] void refuse_line(size_t line, const std::string& why) {
-  throw Failure(kUsage, "line " + std::to_string(line) + why);
-}
-
-std::string_view trimmed(std::string_view text) {
-  const size_t begin = std::min(text.find_first_not_of(" \t\r\n"), text.size());
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") + 1 - begin);
-}
 
 size_t digits_at(std::string_view text) {
   return std::min(text.find_first_not_of("0123456789"), text.size());
 }
 
 double real_of(std::string_view text) { return std::strtod(std::string(text).c_str(), nullptr); }
+
+std::optional<int64_t> int64_of(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
 
 // Returns whether a REAL holds this number without loss: the number has at most 17 significant
 // digits, or is the exact decimal expansion of a REAL.
@@ -56,11 +56,7 @@ Numeric numeric_kind(std::string_view text) {
   if (text == "1e999") return Numeric::kReal;  // infinity, as `-o csv` writes it
   const size_t whole = digits_at(text);
   if ((whole == 0 && !text.starts_with('.')) || (whole > 1 && text[0] == '0')) return Numeric::kNo;
-  if (whole == text.size()) {
-    int64_t number = 0;
-    const auto [end, error] = std::from_chars(all.data(), all.data() + all.size(), number);
-    return error == std::errc() ? Numeric::kInteger : Numeric::kNo;
-  }
+  if (whole == text.size()) return int64_of(all) && all != "-0" ? Numeric::kInteger : Numeric::kNo;
   // Require a sign in the exponent, because 12E3 is more likely a product code.
   const size_t exponent = text.find_first_of("eE");
   if (exponent != std::string_view::npos) {
@@ -77,364 +73,339 @@ Numeric numeric_kind(std::string_view text) {
   return is_real ? Numeric::kReal : Numeric::kNo;
 }
 
-// Recognizes values such as $12.50, 15 % and 1 234,5.
-bool is_formatted_number(std::string_view text) {
-  std::string bare(text);
-  for (const std::string_view mark : {"$", "€", "£", "¥", "%", "'", " ", "\u00a0", "\u202f"})
-    for (size_t at = 0; (at = bare.find(mark, at)) != std::string::npos;)
-      bare.erase(at, mark.size());
-  if (numeric_kind(with_point(bare)) != Numeric::kNo) return true;
-  std::erase(bare, ',');
-  return numeric_kind(bare) != Numeric::kNo;
-}
-
-bool has_numbers(const std::string& type) {
-  static constexpr const char* kParts[] = {"INT", "REAL", "FLOA", "DOUB", "NUM", "DEC"};
-  return std::any_of(std::begin(kParts), std::end(kParts),
-                     [&](const char* part) { return strcasestr(type.c_str(), part) != nullptr; });
-}
-
 // Only an unquoted cell is a blob literal, because `-o csv` quotes a string that looks like one.
-std::optional<std::string> blob_at(const CsvRow& row, size_t column) {
-  const auto& cell = row.cells[column];
-  return cell && !row.are_quoted[column] ? blob_of_literal(*cell) : std::nullopt;
+std::optional<std::string> blob_of_cell(const CsvCell& cell) {
+  return cell.is_quoted ? std::nullopt : blob_of_literal(cell.text);
 }
 
-// Removes the apostrophe that stops a spreadsheet from evaluating a cell as a formula.
-void unescape_formulas(CsvRow& row) {
-  for (size_t i = 0; i < row.cells.size(); ++i) {
-    const auto& cell = row.cells[i];
-    if (cell && cell->starts_with('\'') && looks_like_formula(*cell))
-      row.repair(i, cell->substr(1));
+// Finds the type that keeps all values of a new column.
+class ColumnProfile {
+ public:
+  void add(const CsvCell& cell, size_t line, const CsvOptions& options) {
+    const bool is_exact = options.writer != CsvWriter::unknown && !options.trims;
+    const std::string_view text = is_exact ? cell.text : without_blanks(cell.text);
+    if (text.empty()) return;
+    ++values_;
+    if (options.writer != CsvWriter::exact && blob_of_cell(cell)) ++blobs_;
+    const std::string plain = plain_number(text, options.notation);
+    const bool has_wrong_point = options.notation == NumberNotation::decimal_comma &&
+                                 plain == text && plain.find('.') != std::string::npos;
+    const Numeric kind = has_wrong_point ? Numeric::kNo : numeric_kind(plain);
+    if (kind == Numeric::kNo) {
+      if (others_++ == 0) {
+        other_ = text;
+        other_line_ = line;
+      }
+      return;
+    }
+    has_reals_ = has_reals_ || kind == Numeric::kReal;
+    // A number with a comma may need its quotes.
+    if (!cell.is_quoted || text.find(',') != std::string_view::npos) has_bare_number_ = true;
+    if (others_ > 0) return;
+    const int64_t integer = kind == Numeric::kInteger ? int64_of(plain).value_or(0) : 0;
+    if (integer > (int64_t{1} << 53) || integer < -(int64_t{1} << 53)) large_integer_ = plain;
+    const double real = kind == Numeric::kReal ? real_of(plain) : static_cast<double>(integer);
+    numbers_.push_back({std::bit_cast<uint64_t>(real), std::hash<std::string>()(plain), line});
   }
+
+  bool has_bare_number() const { return has_bare_number_; }
+
+  // Sets `why` if the user may not expect text.
+  const char* type(bool file_has_bare_numbers, CsvWriter writer, std::string& why) {
+    if (values_ == 0) return "TEXT";
+    // Unless the writer is known, a column without a type has its blob literals refused.
+    if (blobs_ == values_) return writer == CsvWriter::raftcs ? "BLOB" : "";
+    if (others_ > 0) {
+      const std::string advice = comma_advice(other_);
+      const bool has_digits = other_.find_first_of("0123456789") != std::string::npos &&
+                              std::ranges::none_of(other_, [](char c) {
+                                return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+                              });
+      if (2 * others_ <= values_ || has_digits)
+        why = "line " + std::to_string(other_line_) + " has \"" + value_excerpt(other_) +
+              "\", which a number would not keep as written" + (advice.empty() ? "" : "; ") +
+              advice;
+      return "TEXT";
+    }
+    if (!has_bare_number_ && file_has_bare_numbers)
+      why = "its values are in quotes, unlike other numbers";
+    else if (has_reals_)
+      why = loss_as_real();
+    return !why.empty() ? "TEXT" : has_reals_ ? "REAL" : "INTEGER";
+  }
+
+ private:
+  struct Number {
+    uint64_t bits, spelling;
+    size_t line;
+  };
+
+  std::string loss_as_real() {
+    if (!large_integer_.empty()) return "a REAL may round " + large_integer_;
+    std::sort(numbers_.begin(), numbers_.end(),
+              [](const Number& a, const Number& b) { return a.bits < b.bits; });
+    const auto same = std::ranges::adjacent_find(numbers_, [](const Number& a, const Number& b) {
+      return a.bits == b.bits && a.spelling != b.spelling;
+    });
+    if (same == numbers_.end()) return {};
+    const auto [first, second] = std::minmax(same[0].line, same[1].line);
+    return "lines " + std::to_string(first) + " and " + std::to_string(second) +
+           " have different cells that would become the same number. To have numbers, create the "
+           "table with a REAL column";
+  }
+
+  size_t values_ = 0, others_ = 0, blobs_ = 0;
+  bool has_reals_ = false, has_bare_number_ = false;
+  std::string other_, large_integer_;  // `other_` is the first value that is not a number
+  size_t other_line_ = 0;
+  std::deque<Number> numbers_;
+};
+
+// What a declared type says about its values. The order of the tests is that of SQLite's affinity.
+enum class Declared { integer, text, blob, real, decimal, word, unknown };
+Declared declared_by(const std::string& type) {
+  static constexpr std::pair<const char*, Declared> kParts[] = {
+      {"INT", Declared::integer}, {"CHAR", Declared::text}, {"CLOB", Declared::text},
+      {"TEXT", Declared::text},   {"BLOB", Declared::blob}, {"REAL", Declared::real},
+      {"FLOA", Declared::real},   {"DOUB", Declared::real}, {"NUM", Declared::decimal},
+      {"DEC", Declared::decimal}, {"DATE", Declared::word}, {"TIME", Declared::word},
+      {"BOOL", Declared::word}};
+  for (const auto& [part, declared] : kParts)
+    if (strcasestr(type.c_str(), part) != nullptr) return declared;
+  return Declared::unknown;
+}
+
+struct SqlCell {
+  enum class Kind { null, text, number, blob } kind = Kind::null;
+  std::string text{};  // the bytes of a blob
+};
+
+// Converts the cells of one column. Throws WrongArguments.
+struct SqlCellReader {
+  const CsvColumn& column;
+  const TableColumn& target;
+  const Declared declared;
+  const CsvOptions& options;
+  ValueInput& notes;
+
+  bool has_numbers() const {
+    return declared == Declared::integer || declared == Declared::real ||
+           declared == Declared::decimal;
+  }
+
+  SqlCell read(const CsvCell& cell) const {
+    using Kind = SqlCell::Kind;
+    if (std::optional<std::string> bytes = blob(cell)) return {Kind::blob, std::move(*bytes)};
+    const std::string_view bare = without_blanks(cell.text);
+    const bool is_own = options.writer == CsvWriter::raftcs;
+    if (has_numbers() && (is_own ? is_decimal(cell.text) : !bare.empty()))
+      return {Kind::number, number(bare)};
+    const bool is_text = is_own || (!has_numbers() && declared != Declared::word);
+    if (cell.is_null() || (bare.empty() && (!is_text || (options.trims && !cell.is_quoted)))) {
+      if (!target.is_required) return {};
+      if (is_text) return {Kind::text};
+      require_default(column, !target.default_sql.empty(), options);
+      return {};  // the INSERT statement fills in the default
+    }
+    if (declared == Declared::unknown && target.type.empty() && is_decimal(bare))
+      notes.warn(column.label, bare, "is stored as text, because the column has no type");
+    const bool is_date = column.has_only_dates && options.writer == CsvWriter::unknown;
+    if (!is_text || (is_date && !cell.is_quoted))
+      return {Kind::text,
+              std::string(cell_text({std::string(bare), cell.is_quoted}, column, options, notes))};
+    return {Kind::text, std::string(cell_text(cell, column, options, notes))};
+  }
+
+  std::optional<std::string> blob(const CsvCell& cell) const {
+    std::optional<std::string> bytes = blob_of_cell(cell);
+    if (options.writer == CsvWriter::raftcs) return bytes;
+    if (declared == Declared::blob)  // PostgreSQL writes \x00ff
+      return cell.text.starts_with("\\x") ? from_hex(cell.text.substr(2)) : bytes;
+    if (!bytes || options.writer == CsvWriter::exact) return std::nullopt;
+    if (declared != Declared::text)
+      refuse_cell(column, cell.text,
+                  "is that text, or a blob. --exact keeps the text, and --raftcs-csv reads a blob");
+    notes.warn(column.label, cell.text, "is stored as text. --raftcs-csv reads it as a blob");
+    return std::nullopt;
+  }
+
+  std::string number(std::string_view text) const {
+    const NumberTarget kind = declared == Declared::real      ? NumberTarget::real
+                              : declared == Declared::integer ? NumberTarget::integer
+                                                              : NumberTarget::decimal;
+    std::string plain = cell_number(text, kind, column, options);
+    if (kind != NumberTarget::real && plain.size() > 18 && numeric_kind(plain) == Numeric::kNo &&
+        !int64_of(plain) && plain.find_last_not_of("0.") > 17)
+      refuse_cell(column, text,
+                  "has more digits than SQLite keeps. Use a TEXT column, or a REAL one to round");
+    return plain;
+  }
+};
+
+void put_cell(std::string& out, const SqlCell& value) {
+  using Kind = SqlCell::Kind;
+  if (value.kind == Kind::null)
+    put_nil(out);
+  else if (value.kind == Kind::blob)
+    put_blob(out, value.text);
+  else if (value.kind == Kind::number && numeric_kind(value.text) == Numeric::kReal)
+    put_real(out, real_of(value.text));  // SQLite's own conversion may miss the last bit
+  else
+    put_text(out, value.text);
+}
+
+// A table may resolve a conflict by dropping a row, and otherwise the import would stop half way.
+class KeyCheck {
+ public:
+  KeyCheck(UniqueKey key, const std::vector<TableColumn>& columns) : key_(std::move(key)) {
+    for (const KeyPart& part : key_) {
+      const auto found = std::ranges::find(columns, part.column, &TableColumn::name);
+      positions_.push_back(static_cast<size_t>(found - columns.begin()));
+      names_.append(names_.empty() ? "" : ", ").append(part.column);
+    }
+  }
+
+  void add(const std::vector<SqlCell>& row, size_t line) {
+    std::string whole;
+    for (size_t i = 0; i < key_.size(); ++i) {
+      // Only the database knows the values of other columns, and NULLs are all different.
+      if (positions_[i] == row.size() || row[positions_[i]].kind == SqlCell::Kind::null) return;
+      put_key_part(whole, row[positions_[i]], key_[i].collation);
+    }
+    const std::hash<std::string> hash;
+    repeats_.add(line, {hash(whole), hash("." + whole)});
+  }
+
+  void finish() { repeats_.refuse("the key (" + value_excerpt(names_) + ")"); }
+
+ private:
+  static void put_key_part(std::string& out, SqlCell value, const std::string& collation) {
+    if (value.kind == SqlCell::Kind::number) {
+      if (const std::optional<int64_t> integer = int64_of(value.text))
+        return put_integer(out, *integer);
+      const double real = real_of(value.text);
+      const bool is_whole = std::abs(real) < 0x1p63 && real == std::trunc(real);
+      return is_whole ? put_integer(out, static_cast<int64_t>(real)) : put_real(out, real);
+    }
+    if (value.kind == SqlCell::Kind::text && is_any_word(collation, {"nocase"}))
+      for (char& c : value.text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+    if (value.kind == SqlCell::Kind::text && is_any_word(collation, {"rtrim"}))
+      value.text.erase(value.text.find_last_not_of(' ') + 1);
+    put_cell(out, value);
+  }
+
+  UniqueKey key_;
+  std::vector<size_t> positions_;
+  std::string names_;
+  RowRepeats repeats_;
+};
+
+// In a single column, `-o csv` writes "" for NULL too, because other readers skip empty lines.
+void read_lone_null(const std::vector<SqlCellReader>& readers, CsvRow& row) {
+  if (row.cells.size() != 1 || !row.cells[0].text.empty()) return;
+  const SqlCellReader& only = readers[0];
+  if ((only.declared == Declared::text || only.declared == Declared::unknown) &&
+      !only.target.is_required)
+    refuse_cell(only.column, "", "is empty text, or NULL. Export a second column, such as rowid");
+  row.cells[0].is_quoted = false;
+}
+
+CsvOptions with_rows_of_nulls(CsvOptions options) {
+  if (options.writer != CsvWriter::unknown) options.keeps_empty_rows = true;
+  return options;
 }
 
 }  // namespace
 
-CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
-    : options_(options), rows_(std::move(rows)) {
-  if (rows_.empty()) throw Failure(kUsage, "the input has no rows");
-  if (!options_.is_exact) std::ranges::for_each(rows_, unescape_formulas);
-  if (options_.has_header) {
-    take_names(rows_.front());
-    rows_.erase(rows_.begin());
-  } else {
-    for (size_t i = 1; i <= rows_.front().cells.size(); ++i)
-      columns_.push_back({"column" + std::to_string(i), ""});
-  }
-  make_even();
-  for (const CsvRow& row : rows_)
-    for (size_t i = 0; i < row.cells.size(); ++i) {
-      const auto& cell = row.cells[i];
-      if (!cell) continue;
-      has_bare_number_ = has_bare_number_ || (!row.are_quoted[i] && is_decimal(*cell));
-      if (cell->find(',') == std::string::npos || !is_decimal(with_point(*cell))) continue;
-      // Prefer an example that cannot be thousands.
-      if (comma_number_.empty() || without_thousands_commas(*cell) == *cell) comma_number_ = *cell;
-    }
-}
-
-void CsvTable::take_names(const CsvRow& header) {
-  for (const auto& cell : header.cells) {
-    const std::string name(trimmed(cell.value_or("")));
-    const auto is_same = [&](const TableColumn& column) {
-      return strcasecmp(column.name.c_str(), name.c_str()) == 0;
-    };
-    if (!name.empty() && std::any_of(columns_.begin(), columns_.end(), is_same))
-      refuse_line(header.line, " has the column " + terminal_text(name) + " twice");
-    columns_.push_back({name, ""});
-  }
-  // pandas and R leave the column of row labels without a name.
-  const auto is_unnamed = [](const TableColumn& column) { return column.name.empty(); };
-  const auto has_label = [](const CsvRow& row) { return !row.cells[0].value_or("").empty(); };
-  if (columns_.size() > 1 && is_unnamed(columns_[0]) &&
-      std::none_of(columns_.begin() + 1, columns_.end(), is_unnamed) &&
-      std::any_of(rows_.begin() + 1, rows_.end(), has_label)) {
-    columns_[0].name = "column1";
-    notes_.emplace_back("the first column has no name, and is called column1");
-  }
-  // A trailing separator on each line creates an empty column.
-  for (size_t i = columns_.size(); i-- > 0;) {
-    if (!columns_[i].name.empty()) continue;
-    const auto is_used = [&](const CsvRow& row) {
-      return &row != &rows_.front() && i < row.cells.size() && row.cells[i] &&
-             !row.cells[i]->empty();
-    };
-    const auto used = std::find_if(rows_.begin(), rows_.end(), is_used);
-    if (used != rows_.end())
-      refuse_line(header.line, " has no name for column " + std::to_string(i + 1) +
-                                   ", which line " + std::to_string(used->line) +
-                                   " has a value for. The first line must be the names of the "
-                                   "columns, without a title above");
-    columns_.erase(columns_.begin() + static_cast<std::ptrdiff_t>(i));
-    for (CsvRow& row : rows_) row.erase(i);
-  }
-}
-
-void CsvTable::make_even() {
-  const size_t wanted = columns_.size();
-  size_t short_ones = 0, first_short = 0;
-  for (CsvRow& row : rows_) {
-    while (row.cells.size() > wanted && row.cells.back().value_or("").empty()) row.cells.pop_back();
-    if (row.cells.size() > wanted)
-      refuse_line(row.line,
-                  " has " + std::to_string(row.cells.size()) + " values for " +
-                      std::to_string(wanted) +
-                      " columns. One with a separator in it needs double quotes around "
-                      "it, and the first line must be the names of the columns" +
-                      (wanted == 1 ? ". If the file has one column, give --separator none" : ""));
-    if (row.cells.size() < wanted && short_ones++ == 0) first_short = row.line;
-    row.cells.resize(wanted);
-    row.are_quoted.resize(wanted);
-  }
-  if (short_ones > 0)
-    notes_.push_back("line " + std::to_string(first_short) +
-                     (short_ones > 1 ? " (and " + std::to_string(short_ones - 1) + " more)" : "") +
-                     " has fewer values than there are columns: the others are NULL");
-}
-
-// Whether values that look like numbers are meant as text, such as the versions "1.1" and "1.10".
-bool CsvTable::has_codes(size_t column) {
-  bool is_quoted = true;
-  std::unordered_map<double, std::string_view> padded;  // values with a trailing zero
-  for (const CsvRow& row : rows_) {
-    const auto& cell = row.cells[column];
-    if (!cell || cell->empty()) continue;
-    if (cell->find(',') != std::string::npos) return false;
-    is_quoted = is_quoted && row.are_quoted[column];
-    if (cell->ends_with('0') && cell->find('.') != std::string::npos)
-      padded.emplace(real_of(*cell), *cell);
-  }
-  const std::string name = "column " + terminal_text(columns_[column].name);
-  if (is_quoted && has_bare_number_) {
-    notes_.push_back(name + " was kept as text: its values are in quotes, unlike other numbers");
-    return true;
-  }
-  for (const CsvRow& row : rows_) {
-    const auto& cell = row.cells[column];
-    if (padded.empty() || !cell || cell->find('.') == std::string::npos) continue;
-    const auto same = padded.find(real_of(*cell));
-    if (same == padded.end() || same->second == *cell) continue;
-    notes_.push_back(name + " has " + *cell + " and " + std::string(same->second) +
-                     (is_quoted ? ", and was kept as text"
-                                : ", which are the same number; to keep them apart, create the "
-                                  "table with a TEXT column"));
-    return is_quoted;
-  }
-  return false;
-}
-
-// Whether 1.200 may mean 1200: the file has decimal commas, and no point here rules that out.
-// Semicolons alone only cause a note.
-bool CsvTable::may_have_thousands(size_t column) {
-  if (options_.has_decimal_comma || options_.has_thousands_comma) return false;
-  const bool has_commas = !comma_number_.empty();
-  if (!has_commas && !options_.has_semicolons) return false;
-  std::string example;
-  for (const CsvRow& row : rows_) {
-    const auto& cell = row.cells[column];
-    if (!cell || cell->find('.') == std::string::npos) continue;
-    if (numeric_kind(with_point(*cell)) != Numeric::kInteger) return false;
-    example = *cell;
-  }
-  if (example.empty()) return false;
-  const std::string note =
-      "column " + terminal_text(columns_[column].name) + " has " + example + ", and the file has ";
-  if (without_thousands_commas(comma_number_) != comma_number_)
-    notes_.push_back(note + comma_number_ + "; " + comma_advice(comma_number_));
-  else
-    notes_.push_back(note + (has_commas ? "decimal commas" : "semicolons") + "; if that means " +
-                     with_point(example) + ", give --decimal-comma");
-  return has_commas;
-}
-
-std::string CsvTable::type_of(size_t column) {
-  size_t values = 0, integers = 0, reals = 0, with_commas = 0, fractions = 0, blobs = 0;
-  size_t with_thousands = 0;
-  const CsvRow* other = nullptr;  // the first row whose value is not a number
-  for (const CsvRow& row : rows_) {
-    const auto& cell = row.cells[column];
-    const std::string_view text = cell ? trimmed(*cell) : "";
-    if (options_.is_exact && (text != row.as_written(column) || blob_at(row, column)))
-      return "TEXT";
-    if (text.empty()) continue;
-    ++values;
-    if (blob_at(row, column)) ++blobs;
-    const Numeric kind = numeric_kind(plain_number(text, options_));
-    if (kind == Numeric::kInteger) ++integers;
-    if (kind == Numeric::kReal) ++reals;
-    if (kind == Numeric::kNo && other == nullptr) other = &row;
-    if (kind == Numeric::kNo && is_decimal(text) && text.find('.') != std::string_view::npos)
-      ++fractions;
-    if (numeric_kind(with_point(text)) != Numeric::kNo) ++with_commas;
-    if (numeric_kind(without_thousands_commas(text)) != Numeric::kNo) ++with_thousands;
-  }
-  if (values == 0) return "TEXT";
-  if (blobs == values) return "BLOB";
-  if (other == nullptr && (may_have_thousands(column) || has_codes(column))) return "TEXT";
-  if (other == nullptr) return reals == 0 ? "INTEGER" : "REAL";
-  const std::string name = "column " + terminal_text(columns_[column].name);
-  if (with_thousands == values)
-    notes_.push_back(name + " was kept as text; to have numbers, " +
-                     comma_advice(trimmed(*other->cells[column])));
-  else if (with_commas == values)
-    notes_.push_back(name +
-                     " may be numbers with decimal commas, and was kept as text; to have numbers, "
-                     "give --decimal-comma");
-  else if (integers + reals + fractions == values)
-    notes_.push_back(name + " was kept as text, because a REAL would not keep " +
-                     terminal_text(*other->cells[column]) +
-                     " as written; to have numbers, create the table with a REAL column");
-  else if (2 * (integers + reals) >= values)
-    notes_.push_back(name + " was kept as text: most values are numbers, but line " +
-                     std::to_string(other->line) + " has \"" +
-                     terminal_text(*other->cells[column]) + "\"");
-  else if (std::all_of(rows_.begin(), rows_.end(), [&](const CsvRow& row) {
-             return !row.cells[column] || is_formatted_number(*row.cells[column]);
-           }))
-    notes_.push_back(name + " was kept as text, because \"" + terminal_text(*other->cells[column]) +
-                     "\" has a unit or groups of digits; to have numbers, remove those");
-  return "TEXT";
+CsvTable::CsvTable(const TextSource& source, const CsvOptions& options,
+                   const std::vector<TableColumn>& existing, const std::vector<UniqueKey>& keys)
+    : options_(with_rows_of_nulls(options)), file_(source, options_), notes_(file_.notes()) {
+  if (file_.columns().empty()) throw Failure(kUsage, "the input has no rows");
+  existing.empty() ? choose_types() : match(existing);
+  for (auto each = columns_.begin(); each != columns_.end(); ++each)
+    if (std::any_of(columns_.begin(), each, [&](const TableColumn& earlier) {
+          return is_any_word(earlier.name, {each->name});
+        }))
+      refuse_line(file_.header().line, " has the column " + value_excerpt(each->name) + " twice");
+  read_rows(keys);
+  if (file_.first_empty_line() != 0)
+    notes_.push_back("rows without any value were left out, the first at line " +
+                     std::to_string(file_.first_empty_line()) +
+                     "; --keep-empty-rows imports them as NULL");
 }
 
 void CsvTable::choose_types() {
-  for (size_t i = 0; i < columns_.size(); ++i) {
-    columns_[i].type = type_of(i);
-    if (has_numbers(columns_[i].type)) read_numbers(i);
-    note_repairs(i);
+  const std::vector<CsvColumn>& columns = file_.columns();
+  std::vector<ColumnProfile> profiles(columns.size());
+  file_.rewind();
+  for (CsvRow row; file_.next(row);)
+    for (size_t i = 0; i < columns.size(); ++i)
+      profiles[i].add(row.cells[columns[i].position], row.line, options_);
+  const bool has_bare_numbers = std::ranges::any_of(profiles, &ColumnProfile::has_bare_number);
+  for (size_t i = 0; i < columns.size(); ++i) {
+    std::string why;
+    columns_.push_back({columns[i].name, profiles[i].type(has_bare_numbers, options_.writer, why)});
+    if (!why.empty() && !columns[i].has_only_dates)
+      notes_.push_back(columns[i].label + " was kept as text: " + why);
   }
 }
 
-void CsvTable::note_repairs(size_t column) {
-  const auto is_repaired = [column](const CsvRow& row) { return row.is_repaired(column); };
-  const auto first = std::ranges::find_if(rows_, is_repaired);
-  if (first == rows_.end()) return;
-  has_repairs_ = true;
-  if (has_numbers(columns_[column].type)) return;
-  const auto more = std::count_if(first + 1, rows_.end(), is_repaired);
-  notes_.push_back("line " + std::to_string(first->line) +
-                   (more > 0 ? " (and " + std::to_string(more) + " more)" : "") + ": column " +
-                   terminal_text(columns_[column].name) +
-                   " has lost the blanks around a value, or the apostrophe before a formula; "
-                   "--exact keeps them");
-}
-
-void CsvTable::check_unique(const std::vector<std::string>& names) const {
-  std::vector<size_t> positions;
-  for (const std::string& name : names) {
-    const auto found = std::ranges::find(columns_, name, &TableColumn::name);
-    if (found == columns_.end()) return;  // only the database knows its values
-    positions.push_back(static_cast<size_t>(found - columns_.begin()));
-  }
-  std::unordered_map<std::string, const CsvRow*> seen;
-  for (const CsvRow& row : rows_) {
-    if (std::ranges::any_of(positions, [&](size_t i) { return !row.cells[i]; })) continue;
-    std::string key;
-    for (const size_t i : positions) put_text(key, row.cells[i].value_or(""));
-    const CsvRow& first = *seen.try_emplace(std::move(key), &row).first->second;
-    for (const size_t i : positions)
-      if (first.as_written(i) != row.as_written(i))
-        refuse_line(
-            row.line,
-            " would have the same " + terminal_text(columns_[i].name) + " as line " +
-                std::to_string(first.line) +
-                ", although they are written differently. Give --exact to keep "
-                "the blanks and apostrophes of text, or correct one of them. Nothing was imported");
+void CsvTable::match(const std::vector<TableColumn>& existing) {
+  std::vector<std::string> names;
+  names.reserve(existing.size());
+  for (const TableColumn& column : existing) names.push_back(column.name);
+  for (const CsvColumn& column : file_.columns()) {
+    const size_t found = options_.has_header
+                             ? position_of_name(names, column.name).value_or(names.size())
+                             : column.position;
+    if (found >= names.size())
+      throw Failure(kUsage, "the table has no " + column.label +
+                                (options_.has_header
+                                     ? ". The first line must be names of its columns; without "
+                                       "such a line, give --no-header"
+                                     : ": the file has more columns than the table"));
+    columns_.push_back(existing[found]);
   }
 }
 
-// With --decimal-comma, 2.125 is 2125. That is doubtful next to a value such as 0.125 or 1.5.
-void CsvTable::check_decimal_points(size_t column) {
-  const CsvRow *fraction = nullptr, *thousands = nullptr;
-  for (const CsvRow& row : rows_) {
-    const std::string_view text = row.cells[column] ? trimmed(*row.cells[column]) : "";
-    if (text.find('.') == std::string_view::npos || !is_decimal(text)) continue;
-    const CsvRow*& first = with_point(text) == text ? fraction : thousands;
-    if (first == nullptr) first = &row;
-  }
-  if (fraction == nullptr) return;
-  const std::string name = "column " + terminal_text(columns_[column].name);
-  const std::string example = "line " + std::to_string(fraction->line) + " has " +
-                              std::string(trimmed(*fraction->cells[column]));
-  if (thousands != nullptr)
-    refuse_line(thousands->line, ": " + std::string(trimmed(*thousands->cells[column])) + " in " +
-                                     name + " is ambiguous: with --decimal-comma its point " +
-                                     "separates thousands, but " + example +
-                                     ". Use one decimal separator in this column");
-  notes_.push_back(example + " in " + name +
-                   ", which was read with a decimal point despite --decimal-comma. In other " +
-                   "columns, a value such as 2.125 is 2125");
-}
-
-void CsvTable::read_numbers(size_t column) {
-  if (options_.has_decimal_comma) check_decimal_points(column);
-  for (CsvRow& row : rows_) {
-    auto& cell = row.cells[column];
-    if (!cell || blob_at(row, column)) continue;
-    const std::string_view text = trimmed(*cell);
-    if (text.empty()) {
-      cell.reset();
-      continue;
+void CsvTable::read_rows(const std::vector<UniqueKey>& keys) {
+  ValueInput notes;
+  std::vector<SqlCellReader> readers;
+  readers.reserve(columns_.size());
+  for (size_t i = 0; i < columns_.size(); ++i)
+    readers.push_back(
+        {file_.columns()[i], columns_[i], declared_by(columns_[i].type), options_, notes});
+  std::vector<KeyCheck> checks;
+  checks.reserve(keys.size());
+  for (const UniqueKey& key : keys) checks.emplace_back(key, columns_);
+  std::vector<SqlCell> values(columns_.size());
+  std::string packed, as_strings;
+  CsvRow row;
+  file_.rewind();
+  try {
+    while (file_.next(row)) {
+      notes.set_line(row.line);
+      if (options_.writer == CsvWriter::raftcs) read_lone_null(readers, row);
+      packed.clear();
+      put_array(packed, values.size());
+      as_strings = packed;
+      for (size_t i = 0; i < values.size(); ++i) {
+        const CsvCell& cell = row.cells[readers[i].column.position];
+        const SqlCell& value = values[i] = readers[i].read(cell);
+        put_cell(packed, value);
+        if (value.kind == SqlCell::Kind::null)
+          put_nil(as_strings);
+        else
+          put_text(as_strings, value.kind == SqlCell::Kind::blob ? cell.text : value.text);
+      }
+      for (KeyCheck& check : checks) check.add(values, row.line);
+      rows_.push_back({row.line, packed, as_strings == packed ? "" : as_strings});
     }
-    std::string number = plain_number(text, options_);
-    if (!is_decimal(number)) {
-      const std::string advice = comma_advice(text);
-      refuse_line(row.line, ": \"" + terminal_text(text) + "\" is not a number, and column " +
-                                terminal_text(columns_[column].name) + " has numbers" +
-                                (advice.empty() ? "" : "; ") + advice);
-    }
-    cell = std::move(number);
+  } catch (const WrongArguments& wrong) {
+    refuse_line(row.line, std::string(": ") + wrong.what());
   }
-}
-
-void CsvTable::fit(const std::vector<TableColumn>& columns) {
-  if (!options_.has_header && columns_.size() > columns.size())
-    refuse_line(rows_.front().line, " has " + std::to_string(columns_.size()) +
-                                        " values, and the table " + std::to_string(columns.size()) +
-                                        " columns");
-  for (size_t i = 0; i < columns_.size(); ++i) {
-    const auto is_same = [&](const TableColumn& column) {
-      return strcasecmp(column.name.c_str(), columns_[i].name.c_str()) == 0;
-    };
-    const auto found = options_.has_header ? std::find_if(columns.begin(), columns.end(), is_same)
-                                           : columns.begin() + static_cast<std::ptrdiff_t>(i);
-    if (found == columns.end())
-      throw Failure(kUsage, "the table has no column " + terminal_text(columns_[i].name) +
-                                ". The first line must be names of its columns; without such a "
-                                "line, give --no-header");
-    columns_[i] = *found;
-    note_repairs(i);
-    const auto is_number = [i](const CsvRow& row) { return is_decimal(row.cells[i].value_or("")); };
-    if (found->type.empty() && std::any_of(rows_.begin(), rows_.end(), is_number))
-      notes_.push_back("column " + terminal_text(found->name) +
-                       " has no type, so its numbers are stored as text");
-    if (has_numbers(found->type)) {
-      may_have_thousands(i);  // called only for the note that it adds
-      read_numbers(i);
-    } else if (found->is_not_null) {
-      for (CsvRow& row : rows_)
-        if (!row.cells[i]) row.cells[i].emplace();
-    }
-  }
-}
-
-std::string CsvTable::packed(const CsvRow& row) const {
-  std::string out;
-  put_array(out, row.cells.size());
-  for (size_t i = 0; i < row.cells.size(); ++i) {
-    const auto& cell = row.cells[i];
-    const bool may_be_blob =
-        !options_.is_exact || strcasestr(columns_[i].type.c_str(), "BLOB") != nullptr;
-    if (!cell)
-      put_nil(out);
-    else if (const auto blob = may_be_blob ? blob_at(row, i) : std::nullopt)
-      put_blob(out, *blob);
-    else if (numeric_kind(*cell) == Numeric::kReal && has_numbers(columns_[i].type))
-      put_real(out, real_of(*cell));  // SQLite's own conversion may miss the last bit
-    else
-      put_text(out, *cell);
-  }
-  return out;
+  for (KeyCheck& check : checks) check.finish();
+  for (std::string& note : notes.warnings()) notes_.push_back(std::move(note));
 }
 
 }  // namespace tools

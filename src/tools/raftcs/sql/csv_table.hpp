@@ -1,58 +1,54 @@
-// csv_table.hpp: maps CSV rows to a table's column names, types and values.
+// csv_table.hpp: checks all rows of a CSV file, and packs them as the rows of an SQL table.
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "raftcs/csv/csv.hpp"
+#include "raftcs/csv/csv_file.hpp"
 
 namespace tools {
 
 struct TableColumn {
   std::string name;
   std::string type;
-  bool is_not_null = false;
+  bool is_required = false;   // NULL is not allowed
+  std::string default_sql{};  // empty: none
 };
 
+struct KeyPart {
+  std::string column, collation;
+};
+using UniqueKey = std::vector<KeyPart>;
+
+// Functions throw Failure(kUsage), which names the line.
 class CsvTable {
  public:
-  // The header row, if any, names the columns. All rows are brought to the same length. A row with
-  // extra non-empty cells is rejected with its line number.
-  CsvTable(std::vector<CsvRow> rows, const CsvOptions& options);
+  struct Row {
+    size_t line = 0;
+    std::string packed;  // the values as a MessagePack array
+    // The same with all values as strings, if that differs. Interrupted imports store its digest.
+    std::string as_strings;
+  };
 
-  // Gives each column the type that all its values have. Values that would change if stored as
-  // numbers, such as 007, are strings.
-  void choose_types();
-  // Maps the rows to an existing table. Rejects unknown column names, and text in numeric columns.
-  void fit(const std::vector<TableColumn>& columns);
-  bool has_repairs() const { return has_repairs_; }
-  // Rejects two rows that are equal in these columns only after a repair. Call it after fit().
-  void check_unique(const std::vector<std::string>& names) const;
+  // Without `existing` columns, each column gets the type that all its values have. Values that
+  // would change if stored as numbers, such as 007, are text.
+  CsvTable(const TextSource& source, const CsvOptions& options,
+           const std::vector<TableColumn>& existing, const std::vector<UniqueKey>& keys);
 
   const std::vector<TableColumn>& columns() const { return columns_; }
-  const std::vector<CsvRow>& rows() const { return rows_; }
+  const std::vector<Row>& rows() const { return rows_; }
   const std::vector<std::string>& notes() const { return notes_; }  // remarks to show to the user
-  // Packs a row's values as a MessagePack array.
-  std::string packed(const CsvRow& row) const;
 
  private:
-  void take_names(const CsvRow& header);
-  void make_even();
-  void note_repairs(size_t column);
-  std::string type_of(size_t column);
-  bool has_codes(size_t column);
-  bool may_have_thousands(size_t column);
-  void check_decimal_points(size_t column);
-  void read_numbers(size_t column);
+  void choose_types();
+  void match(const std::vector<TableColumn>& existing);
+  void read_rows(const std::vector<UniqueKey>& keys);
 
-  CsvOptions options_;
-  std::vector<TableColumn> columns_;
-  std::vector<CsvRow> rows_;
+  const CsvOptions options_;
+  CsvFile file_;
+  std::vector<TableColumn> columns_;  // one for each column of the file
+  std::vector<Row> rows_;
   std::vector<std::string> notes_;
-  bool has_repairs_ = false;
-  bool has_bare_number_ = false;  // in any column
-  std::string comma_number_;      // a value of any column that may have a decimal comma
 };
 
 }  // namespace tools

@@ -38,10 +38,7 @@ std::vector<Statement> statements_of(const std::string& text) {
 }
 
 int run_script(const Context& context, SqlService& service) {
-  std::string note;
-  const std::string text = utf8_of(read_in(), std::nullopt, &note);
-  if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
-  std::vector<Statement> statements = statements_of(text);
+  std::vector<Statement> statements = statements_of(utf8_of(read_in(), std::nullopt));
   std::erase_if(statements, [](const Statement& one) { return makes_table_of_sqlite(one.text); });
   SqlRunner(context, service, false).run(statements);
   return kDone;
@@ -89,15 +86,7 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_option("FILE", import.file, "the file, or - for standard input")->required();
   command->add_option("TABLE", import.table,
                       "target table for CSV, created if missing; default: the file's name");
-  command->add_option("--encoding", import.encoding, "override the detected encoding")
-      ->type_name("NAME");
-  command->add_option("--separator", import.separator, "override the detected separator")
-      ->type_name("CHARACTER");
-  command->add_flag("--exact", import.csv.is_exact,
-                    "keep the blanks and apostrophes of text in CSV");
-  command->add_flag("--decimal-comma", import.csv.has_decimal_comma, "1.234,5 is a number");
-  command->add_flag("--thousands-comma", import.csv.has_thousands_comma, "1,234.5 is a number")
-      ->excludes("--decimal-comma");
+  add_csv_options(*command, import.csv, nullptr);
   command->add_flag("--keep-empty-rows", import.csv.keeps_empty_rows,
                     "a line of separators only is a row of NULLs");
   command->add_flag("--no-header", options->no_header,

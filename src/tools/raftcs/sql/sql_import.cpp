@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <map>
@@ -15,12 +14,14 @@
 #include "common/packing.hpp"
 #include "common/text.hpp"
 #include "raftcs/csv/text_encoding.hpp"
+#include "raftcs/sql/csv_table.hpp"
 #include "raftcs/sql/dump.hpp"
 #include "raftcs/sql/import_sending.hpp"
 #include "raftcs/sql/sql_batches.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sqlite_import.hpp"
 #include "raftcs/sql/statements.hpp"
+#include "raftcs/table/import_file.hpp"
 
 namespace tools {
 
@@ -219,24 +220,40 @@ void import_dump(const Context& context, SqlService& service, const std::string&
     write_out("ran " + std::to_string(statements.size()) + " statements\n", After::kDoing);
 }
 
+// NULL in an INTEGER PRIMARY KEY gets a new row id, even if the column is NOT NULL.
 std::vector<TableColumn> columns_of(SqlService& service, const std::string& table) {
   std::vector<TableColumn> columns;
   for (const Json& row :
-       service.rows_of("select name, type, \"notnull\" from pragma_table_info(?)", {table}))
-    columns.push_back({row.at(0), row.at(1), row.at(2) != 0});
+       service.rows_of("select name, type, \"notnull\" and (not pk or exists (select 1 from "
+                       "pragma_index_list(?) where origin = 'pk')), coalesce(dflt_value, '') "
+                       "from pragma_table_info(?)",
+                       {table, table}))
+    columns.push_back({row.at(0), row.at(1), row.at(2) != 0, row.at(3)});
   return columns;
 }
 
-// A table may resolve a conflict by dropping a row, and otherwise the import would stop half way.
-void refuse_merged_rows(SqlService& service, const std::string& table, const CsvTable& csv) {
-  std::map<std::string, std::vector<std::string>> constraints;
-  for (const Json& row :
-       service.rows_of("select i.name, coalesce(c.name, '') from pragma_index_list(?) i, "
-                       "pragma_index_info(i.name) c where i.\"unique\" and not i.partial "
-                       "union all select '', name from pragma_table_info(?) where pk",
-                       {table, table}))
-    constraints[row.at(0).get<std::string>()].push_back(row.at(1).get<std::string>());
-  for (const auto& [name, columns] : constraints) csv.check_unique(columns);
+std::vector<UniqueKey> unique_keys_of(SqlService& service, const std::string& table) {
+  std::map<std::string, UniqueKey> by_index;
+  for (const Json& row : service.rows_of(
+           "select i.name, coalesce(c.name, ''), c.coll from pragma_index_list(?) i, "
+           "pragma_index_xinfo(i.name) c where i.\"unique\" and not i.partial and c.key "
+           "union all select '', name, '' from pragma_table_info(?) where pk and not exists "
+           "(select 1 from pragma_index_list(?) where origin = 'pk')",
+           {table, table, table}))
+    by_index[row.at(0).get<std::string>()].push_back({row.at(1), row.at(2)});
+  std::vector<UniqueKey> keys;
+  keys.reserve(by_index.size());
+  for (auto& [name, key] : by_index) keys.push_back(std::move(key));
+  return keys;
+}
+
+CsvTable checked_csv(const TextSource& text, const CsvOptions& options,
+                     const std::vector<TableColumn>& existing, const std::vector<UniqueKey>& keys) {
+  try {
+    return {text, options, existing, keys};
+  } catch (const Failure& failure) {
+    throw Failure(failure.exit_code(), std::string(failure.what()) + ". Nothing was imported");
+  }
 }
 
 std::string definition(const std::string& table, const std::vector<TableColumn>& columns) {
@@ -247,31 +264,30 @@ std::string definition(const std::string& table, const std::vector<TableColumn>&
 }
 
 void import_csv(const Context& context, SqlService& service, const std::string& table,
-                std::vector<CsvRow> rows, const CsvOptions& options) {
-  CsvTable csv(std::move(rows), options);
+                const TextSource& text, const CsvOptions& options) {
   const auto existing = columns_of(service, table);
-  if (existing.empty())
-    csv.choose_types();
-  else
-    csv.fit(existing);
+  const CsvTable csv = checked_csv(text, options, existing, unique_keys_of(service, table));
   for (const std::string& note : csv.notes()) print_import_note(note);
-  if (!existing.empty() && csv.has_repairs()) refuse_merged_rows(service, table, csv);
   std::string names, marks;
   for (const TableColumn& column : csv.columns()) {
     names += (names.empty() ? "" : ",") + quoted_name(column.name);
-    marks += marks.empty() ? "?" : ",?";
+    const bool fills = options.fills_defaults && column.is_required && !column.default_sql.empty();
+    marks.append(marks.empty() ? "" : ",")
+        .append(fills ? "coalesce(?, " + column.default_sql + ")" : "?");
   }
   const std::string insert =
       "insert into " + quoted_name(table) + "(" + names + ") values(" + marks + ")";
   const std::string made = definition(table, csv.columns());
   const std::string create = "create table if not exists " + made;
   const auto& all = csv.rows();
-  const auto statement = [&](size_t i, bool is_first) {
-    if (i == 0) return pack_sql(create);
+  const auto head = [&](bool has_sql) {
     std::string out;
     put_array(out, 2);
-    i > 1 && !is_first ? put_nil(out) : put_text(out, insert);
-    return out + csv.packed(all[i - 1]);
+    has_sql ? put_text(out, insert) : put_nil(out);
+    return out;
+  };
+  const auto statement = [&](size_t i, bool is_first) {
+    return i == 0 ? pack_sql(create) : head(i == 1 || is_first) + all[i - 1].packed;
   };
   const auto place = [&](size_t i) {
     return "line " + std::to_string(all.empty() ? 1 : all[i == 0 ? 0 : i - 1].line);
@@ -280,7 +296,8 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
   // The digest treats all values as strings, so that it matches that of an import begun by an
   // earlier release.
   source.meaning = [&](size_t i) {
-    return i > 1 ? pack_sql({}, all[i - 1].cells) : pack_sql(insert, all[0].cells);
+    const CsvTable::Row& row = all[i - 1];
+    return head(i == 1) + (row.as_strings.empty() ? row.packed : row.as_strings);
   };
   send_import(service, source);
   if (existing.empty()) print_import_note("created the table " + made);
@@ -295,18 +312,6 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
 
 }  // namespace
 
-std::string read_file(const std::string& path) {
-  if (path == "-") return read_in();
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "rb"), std::fclose);
-  std::string all;
-  char part[1 << 16];
-  for (size_t n = 1; file && n > 0; all.append(part, n))
-    n = std::fread(part, 1, sizeof part, file.get());
-  if (!file || std::ferror(file.get()) != 0)
-    throw Failure(kUsage, "cannot read " + path + ": " + strerror(errno));
-  return all;
-}
-
 int import_file(const Context& context, SqlService& service, const ImportOptions& options) {
   const bool is_stream = options.file == "-";
   if (!is_stream && is_sqlite(options.file)) {
@@ -319,13 +324,14 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
   for (const char* ending : {".json", ".jsonl", ".ndjson"})
     if (options.file.ends_with(ending))
       throw Failure(kUsage, options.file + " is JSON: import takes an SQLite file, a dump or CSV");
-  const std::string bytes = read_file(options.file);
+  ImportFile file(is_stream ? "" : options.file);
+  std::string bytes;
+  for (size_t number = 0; bytes.size() == number * ImportFile::kBlockBytes; ++number)
+    bytes += file.block(number);
   if (bytes.starts_with(kSqliteMark))
     throw Failure(kUsage, "this is an SQLite file: give its name instead of - or a pipe");
-  std::string note;
-  const std::string text = utf8_of(bytes, options.encoding, &note);
-  print_import_note(note);
-  if (options.separator.empty() && (is_json(text) || is_markup(text)))
+  const std::string text = utf8_of(bytes, options.csv.encoding);
+  if (options.csv.separator.empty() && (is_json(text) || is_markup(text)))
     throw Failure(kUsage, std::string("the input is ") +
                               (is_markup(text) ? "XML or HTML" : "JSON") +
                               ": import takes an SQLite file, a dump or CSV. If it is CSV, give "
@@ -336,19 +342,13 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
   }
   if (options.table.empty() && is_stream)
     throw Failure(kUsage, "specify the target table: import - TABLE");
-  if (begins_with_sql(text) && options.separator.empty())
+  if (begins_with_sql(text) && options.csv.separator.empty())
     throw Failure(kUsage,
                   "the input is SQL, not CSV: import it without a table name, from a file that "
                   "ends with .sql. If it is CSV, give --separator");
-  CsvNotes notes;
-  const char separator = options.separator.empty() ? csv_separator(text, options.csv, &notes)
-                                                   : named_separator(options.separator);
-  std::vector<CsvRow> rows = read_csv(text, separator, options.csv, &notes);
-  for (const std::string& guess : notes) print_import_note(guess);
-  CsvOptions csv = options.csv;
-  csv.has_semicolons = separator == ';';
-  import_csv(context, service, options.table.empty() ? stem_of(options.file) : options.table,
-             std::move(rows), csv);
+  import_csv(
+      context, service, options.table.empty() ? stem_of(options.file) : options.table,
+      [&] { return decoded_text(blocks_of(bytes), options.csv.encoding); }, options.csv);
   return kDone;
 }
 

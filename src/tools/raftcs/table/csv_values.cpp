@@ -2,20 +2,15 @@
 #include "raftcs/table/csv_values.hpp"
 
 #include <algorithm>
-#include <cctype>
-#include <initializer_list>
+#include <cstdlib>
 
 #include "common/json_input.hpp"
-#include "raftcs/csv/csv_numbers.hpp"
-#include "raftcs/sql/sql_output.hpp"
 
 namespace tools {
 
 namespace {
 
-bool is_any_word(std::string_view text, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](auto word) { return equals_ignoring_case(text, word); });
-}
+using Json = nlohmann::ordered_json;
 
 // JSON does not allow +1, 007, .5 or 5. as numbers. Requires is_decimal(number).
 std::string as_json_number(std::string number) {
@@ -27,124 +22,78 @@ std::string as_json_number(std::string number) {
   return number;
 }
 
+// Reads a cell that is not free text, so the blanks around it mean nothing.
 struct CellReader {
   using Kind = ValueType::Kind;
 
   const ValueType& type;
-  const CsvCell& cell;
-  const std::string& path;
+  std::string_view text;
+  const CsvColumn& column;
   const CsvOptions& options;
-  ValueInput& input;
 
   [[noreturn]] void refuse(const std::string& advice) const {
-    throw WrongArguments(path + ": '" + value_excerpt(cell.text) + "' is not of type " + type.text +
-                         "; " + advice);
-  }
-
-  bool is_free_text() const { return type.text == "str" || type.text == "bytes"; }
-
-  // MySQL, PostgreSQL and R write these for a missing value.
-  bool is_null_word() const {
-    return !cell.is_quoted && is_any_word(cell.text, {"NULL", "\\N", "NA"}) &&
-           std::ranges::count(type.choices, Json(cell.text)) == 0;
+    refuse_cell(column, text, "is not of type " + type.text + "; " + advice);
   }
 
   Json value() const {
     if (type.format == "json" || type.kind == Kind::record || !type.parts.empty())
-      return json(cell.text);
+      return json(text);
     if (type.kind == Kind::boolean) return boolean();
-    if (type.format == "duration" && cell.text.find_first_of("P:dmy") != std::string_view::npos)
-      return cell.text;
-    if (type.kind == Kind::integer || type.kind == Kind::real || type.format == "decimal")
-      return number();
-    return is_free_text() ? free_text() : Json(cell.text);
+    if (type.format == "duration" && text.find_first_of("P:dmy") != std::string_view::npos)
+      return text;
+    if (type.format == "decimal") return cell_number(text, NumberTarget::decimal, column, options);
+    if (type.kind != Kind::integer && type.kind != Kind::real) return text;
+    const NumberTarget target = type.kind == Kind::real     ? NumberTarget::real
+                                : type.format == "duration" ? NumberTarget::decimal
+                                                            : NumberTarget::integer;
+    const std::string number = cell_number(text, target, column, options);
+    if (number == "1e999" || number == "-1e999") return std::strtod(number.c_str(), nullptr);
+    return json(as_json_number(number));
   }
 
-  Json json(std::string_view text) const {
+  Json json(std::string_view written) const {
     try {
-      return read_json(text, kTypedJsonDepthMax);
+      return read_json(written, kTypedJsonDepthMax, RepeatedKeys::refuse);
     } catch (const BadJson& bad) {
       refuse(std::string("write it as JSON. It ") + bad.what());
     }
   }
 
   Json boolean() const {
-    if (is_any_word(cell.text, {"true", "t", "yes", "y", "1"})) return true;
-    if (is_any_word(cell.text, {"false", "f", "no", "n", "0"})) return false;
+    if (is_any_word(text, {"true", "t", "yes", "y", "1"})) return true;
+    if (is_any_word(text, {"false", "f", "no", "n", "0"})) return false;
     refuse("write true or false");
-  }
-
-  Json number() const {
-    const std::string plain = plain_number(cell.text, options);
-    if (!is_decimal(plain)) {
-      const std::string advice = comma_advice(cell.text);
-      refuse(advice.empty() ? "write a plain number, such as -1200" : advice);
-    }
-    const bool has_point = plain.find('.') != std::string::npos;
-    if (options.has_decimal_comma && has_point && plain == cell.text)
-      refuse("it has a decimal point despite --decimal-comma. Use one decimal separator");
-    const bool is_integer = type.kind == Kind::integer && type.format != "duration";
-    if (!options.has_decimal_comma && !options.has_thousands_comma && with_point(plain) != plain) {
-      if (is_integer) refuse(comma_advice(plain));
-      if (options.has_semicolons || options.has_tabs)
-        input.warn(path, plain,
-                   "was read with a decimal point. If the point separates thousands, import the "
-                   "file with --decimal-comma");
-    }
-    if (has_point && type.kind != Kind::real && plain.find('+', 1) != std::string::npos) {
-      if (is_integer) refuse("a spreadsheet may have rounded it. Save it with all its digits");
-      input.warn(path, plain,
-                 "may have been rounded by a spreadsheet. Save it with all its digits");
-    }
-    return type.format == "decimal" ? Json(plain) : json(as_json_number(plain));
-  }
-
-  Json free_text() const {
-    if (cell.was_trimmed)
-      input.warn(path, cell.text, "was read without the blanks around it. --exact keeps them");
-    if (is_null_word())
-      input.warn(path, cell.text, "was taken as text. For an absent value, leave the cell empty");
-    else if (options.has_tabs && !cell.is_quoted && type.kind == Kind::string &&
-             cell.text.find('\\') != std::string_view::npos)
-      input.warn(path, cell.text,
-                 "was taken with its backslash. If that is an escape, export the data as CSV");
-    if (options.is_exact || !cell.text.starts_with('\'') || !looks_like_formula(cell.text))
-      return cell.text;
-    input.warn(path, cell.text,
-               "was read without its apostrophe, which escapes a formula. --exact keeps it");
-    return cell.text.substr(1);
   }
 };
 
+// MySQL, PostgreSQL and R write these for a missing value.
+bool is_null_word(std::string_view text) { return is_any_word(text, {"NULL", "\\N", "NA"}); }
+
 }  // namespace
 
-bool equals_ignoring_case(std::string_view a, std::string_view b) {
-  return std::ranges::equal(
-      a, b, [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
-
 std::optional<Json> value_of_cell(const ValueType& field, const CsvCell& cell,
-                                  const std::string& path, const CsvOptions& options,
+                                  const CsvColumn& column, const CsvOptions& options,
                                   ValueInput& input) {
-  const CellReader reader{.type = without_optional(field),
-                          .cell = cell,
-                          .path = path,
-                          .options = options,
-                          .input = input};
-  const bool may_be_empty =
-      reader.is_free_text() || std::ranges::count(reader.type.choices, Json("")) != 0;
-  const bool is_absent = cell.text.empty() ? !(may_be_empty && cell.is_quoted)
-                                           : !reader.is_free_text() && reader.is_null_word();
-  if (field.kind == ValueType::Kind::optional) {
-    if (is_absent) return std::make_optional<Json>();
-    if (cell.text.empty() && cell.is_row_quoted)
-      input.warn(path, "", "was taken as empty text. For an absent value, omit the double quotes");
+  const ValueType& type = without_optional(field);
+  const bool is_optional = field.kind == ValueType::Kind::optional;
+  const bool is_free_text = type.format.empty() && (type.kind == ValueType::Kind::string ||
+                                                    type.kind == ValueType::Kind::bytes);
+  const auto is_choice = [&](std::string_view text) {
+    return !type.choices.empty() && std::ranges::count(type.choices, Json(text)) != 0;
+  };
+  if (is_free_text || is_choice(cell.text)) {
+    const std::string_view text =
+        is_free_text ? cell_text(cell, column, options, input) : cell.text;
+    if (!is_optional || cell.is_quoted) return std::make_optional<Json>(text);
+    if (is_free_text && options.writer == CsvWriter::unknown && is_null_word(text))
+      input.warn(column.label, text, "is kept as text. For an absent value, leave the cell empty");
+    return std::make_optional(text.empty() ? Json() : Json(text));
   }
-  if (!cell.text.empty() || may_be_empty) return std::make_optional(reader.value());
-  if (!field.may_be_left_out)
-    throw WrongArguments(path + " is empty and has no default; write a value of type " +
-                         field.text);
-  input.warn(path, "", "is empty, so the field gets its default");
+  const std::string_view text = without_blanks(cell.text);
+  if (is_optional && (text.empty() || (!cell.is_quoted && is_null_word(text) && !is_choice(text))))
+    return std::make_optional<Json>();
+  if (!text.empty()) return std::make_optional(CellReader{type, text, column, options}.value());
+  require_default(column, field.may_be_left_out, options);
   return std::nullopt;
 }
 

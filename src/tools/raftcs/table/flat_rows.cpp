@@ -5,22 +5,11 @@
 #include <utility>
 
 #include "common/value_input.hpp"
-#include "raftcs/table/csv_values.hpp"
+#include "raftcs/csv/csv_file.hpp"
 
 namespace tools {
 
 namespace {
-
-// Case is ignored, unless that makes the name ambiguous.
-std::optional<size_t> position_of_name(const std::vector<std::string>& names,
-                                       const std::string& name) {
-  const auto is_similar = [&](const std::string& each) { return equals_ignoring_case(each, name); };
-  const auto found = std::ranges::count_if(names, is_similar) == 1
-                         ? std::ranges::find_if(names, is_similar)
-                         : std::ranges::find(names, name);
-  if (found == names.end()) return std::nullopt;
-  return static_cast<size_t>(found - names.begin());
-}
 
 const ValueType* field_for_column(const ValueType& record, const std::string& name) {
   if (const ValueType* field = find_field(record.parts, name)) return field;

@@ -5,24 +5,17 @@
 
 #include "common/json_input.hpp"
 #include "common/packing.hpp"
+#include "raftcs/csv/text_encoding.hpp"
 
 namespace tools {
 
 namespace {
 
-int64_t nanoseconds_in(const std::string& unit) {
-  if (unit.empty()) return 0;
-  if (unit == "ns") return 1;
-  if (unit == "us") return 1'000;
-  if (unit == "ms") return 1'000'000;
-  if (unit == "s") return 1'000'000'000;
-  throw Failure(kUsage, "--duration-unit takes s, ms, us or ns");
-}
-
 ValueOptions value_options_of(const ImportFormat& format) {
   return {.source = format.key_fields.empty() ? ValueSource::exported_rows : ValueSource::flat_rows,
-          .duration_unit_ns = nanoseconds_in(format.duration_unit),
-          .assumes_utc = format.assumes_utc};
+          .duration_unit_ns = duration_unit_ns(format.duration_unit),
+          .assumes_utc = format.assumes_utc,
+          .keeps_text = format.csv.writer != CsvWriter::unknown};
 }
 
 }  // namespace
@@ -32,34 +25,38 @@ ImportRows::ImportRows(const TableTransfer& transfer, TableListing listing)
       listing_(std::move(listing)),
       input_(value_options_of(transfer.format)),
       file_(transfer.file),
-      text_([this](size_t number) { return file_.block(number); }, transfer.format.encoding) {
-  if (!text_.note().empty()) notes_.push_back(text_.note());
+      text_([this] {
+        return decoded_text([this](size_t number) { return file_.block(number); },
+                            transfer_.format.csv.encoding);
+      }),
+      reader_(open_records(text_, transfer_, listing_)) {
   add_to_digest(transfer.table);
   add_options_to_digest();
-  const auto records = open_records(text_, transfer_, listing_, &notes_);
-  for (; records->next(); ++size_) add_to_digest(records->digest_text());
+  for (reader_->rewind(); reader_->next(); ++size_) add_to_digest(reader_->digest_text());
 }
 
 void ImportRows::add_to_digest(std::string_view text) {
   for (const char each : text) digest_ = (digest_ ^ static_cast<uint8_t>(each)) * 0x100000001b3;
 }
 
-// The encoding and the separator show in the records. --assume-utc and --thousands-comma only
-// accept more values, and change none.
+// The encoding and the separator show in the records. --assume-utc, --empty-as-default and
+// --thousands-comma only accept more values, and change none.
 void ImportRows::add_options_to_digest() {
   const ImportFormat& format = transfer_.format;
   for (const std::string& name : format.key_fields) add_to_digest("\nkey " + name);
   for (const std::string& name : format.ignored_fields) add_to_digest("\nignore " + name);
-  if (format.csv.has_decimal_comma) add_to_digest("\ndecimal comma");
-  if (format.csv.is_exact) add_to_digest("\nexact");
-  if (nanoseconds_in(format.duration_unit) > 1) add_to_digest("\nunit " + format.duration_unit);
+  if (format.csv.notation == NumberNotation::decimal_comma) add_to_digest("\ndecimal comma");
+  if (format.csv.writer == CsvWriter::exact) add_to_digest("\nexact");
+  if (format.csv.writer == CsvWriter::raftcs) add_to_digest("\nraftcs");
+  if (format.csv.trims) add_to_digest("\ntrim");
+  if (duration_unit_ns(format.duration_unit) > 1) add_to_digest("\nunit " + format.duration_unit);
 }
 
 void ImportRows::rewind() {
   position_ = 0;
   ahead_.clear();
   failure_ = nullptr;
-  reader_ = open_records(text_, transfer_, listing_, nullptr);
+  reader_->rewind();
 }
 
 void ImportRows::advance(size_t count) {
@@ -92,9 +89,9 @@ ImportRows::Row ImportRows::read_row() {
   try {
     return pack(reader_->record(input_));
   } catch (const BadJson& bad) {
-    throw Failure(kUsage, "line " + std::to_string(line) + " " + bad.what());
+    refuse_line(line, std::string(" ") + bad.what());
   } catch (const std::runtime_error& wrong) {
-    throw Failure(kUsage, "line " + std::to_string(line) + ": " + wrong.what());
+    refuse_line(line, std::string(": ") + wrong.what());
   }
 }
 
@@ -115,12 +112,8 @@ ImportRows::Row ImportRows::pack(Json record) {
   append_count(row, false, 3);
   put_text(row, name);
   row += encode_value(table.key, record["key"], "key");
-  const size_t key_end = row.size();
   row += encode_value(table.row, record["row"], "row");
-  return {.line = reader_->line(),
-          .packed = std::move(row),
-          .key_end = key_end,
-          .written_key = reader_->written_key()};
+  return {.line = reader_->line(), .packed = std::move(row)};
 }
 
 }  // namespace tools

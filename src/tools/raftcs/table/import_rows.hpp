@@ -18,9 +18,7 @@ class ImportRows {
  public:
   struct Row {
     size_t line = 0;
-    std::string packed{};       // [table, key, row] as MessagePack
-    size_t key_end = 0;         // in `packed`
-    std::string written_key{};  // see RecordReader
+    std::string packed{};  // [table, key, row] as MessagePack
   };
 
   // Reads through the file for the size and the digest. Call rewind() before each pass.
@@ -31,7 +29,7 @@ class ImportRows {
   size_t size() const { return size_; }
   // Clusters store it for interrupted imports, so it must stay the same in later releases.
   uint64_t digest() const { return digest_; }
-  const std::vector<std::string>& notes() const { return notes_; }         // guesses about the file
+  std::vector<std::string> notes() const { return reader_->notes(); }      // about the whole file
   std::vector<std::string> warnings() const { return input_.warnings(); }  // about values so far
 
   void rewind();
@@ -52,8 +50,7 @@ class ImportRows {
   const TableListing listing_;
   ValueInput input_;
   ImportFile file_;
-  const EncodedText text_;
-  std::vector<std::string> notes_;
+  const TextSource text_;
   size_t size_ = 0;
   uint64_t digest_ = 0xcbf29ce484222325;  // FNV-1a
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "common/api.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace tools {
 
@@ -28,15 +28,14 @@ size_t json_object_size(TextWindow& text) {
 
 std::optional<char> JsonRecords::peek() {
   constexpr std::string_view kSeparators = " \t\r\n,\x1a\x1e";  // also Ctrl-Z, and RFC 7464's
-  constexpr std::string_view kJoinedFileMark = "\xef\xbb\xbf";
   while (text_.has(0)) {
     size_t size = 1;
     if (text_[0] == (is_in_array_ ? ']' : '[')) {
       is_in_array_ = !is_in_array_;
     } else if (text_[0] == '#' || text_.substr(0, 2) == "//") {
-      while (text_.has(size) && text_[size] != '\n') ++size;
-    } else if (text_.substr(0, kJoinedFileMark.size()) == kJoinedFileMark) {
-      size = kJoinedFileMark.size();
+      while (text_.has(size) && text_[size] != '\n' && text_[size] != '\r') ++size;
+    } else if (raftcs::detail::without_utf8_mark(text_.substr(0, 3)).empty()) {
+      size = 3;  // joined files have several byte order marks
     } else if (kSeparators.find(text_[0]) == std::string_view::npos) {
       return text_[0];
     }
@@ -58,7 +57,7 @@ std::optional<JsonRecord> JsonRecords::next() {
 }
 
 void JsonRecords::fail(const char* why) const {
-  throw Failure(kUsage, "line " + std::to_string(text_.line()) + ": " + why);
+  refuse_line(text_.line(), std::string(": ") + why);
 }
 
 }  // namespace tools

@@ -3,9 +3,10 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/value_input.hpp"
-#include "raftcs/csv/text_encoding.hpp"
+#include "raftcs/csv/text_window.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
@@ -15,18 +16,18 @@ class RecordReader {
  public:
   virtual ~RecordReader() = default;
 
+  virtual void rewind() = 0;  // call it before each pass
   // Moves to the next record, without converting it. Returns false at the end. Throws Failure.
   virtual bool next() = 0;
   virtual size_t line() const = 0;
   virtual std::string digest_text() const = 0;  // identifies the record
   // Returns {"key": ..., "row": ...} for a flat row. Throws BadJson or WrongArguments.
   virtual Json record(ValueInput& input) = 0;
-  // The cells of the key as the file has them. It is empty for JSON. Call it after record().
-  virtual std::string written_key() const { return {}; }
+  virtual std::vector<std::string> notes() const { return {}; }  // about the whole file
 };
 
-// Detects the format. The reader refers to the first three arguments. `notes` may be null.
-std::unique_ptr<RecordReader> open_records(const EncodedText& text, const TableTransfer& transfer,
-                                           const TableListing& listing, CsvNotes* notes);
+// Detects the format. The reader refers to the arguments.
+std::unique_ptr<RecordReader> open_records(const TextSource& text, const TableTransfer& transfer,
+                                           const TableListing& listing);
 
 }  // namespace tools

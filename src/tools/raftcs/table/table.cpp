@@ -218,23 +218,10 @@ void add_import_format(CLI::App& command, ImportFormat& format) {
   CLI::Option* key = add_names("--key-fields", format.key_fields,
                                "read CSV or flat JSON, with these columns as the key");
   add_names("--ignore-fields", format.ignored_fields, "leave out these columns")->needs(key);
-  command.add_option("--encoding", format.encoding, "encoding of the file; default: detected")
-      ->type_name("NAME");
-  command.add_option("--separator", format.separator, "separator of CSV; default: detected")
-      ->type_name("CHARACTER")
-      ->needs(key);
-  command
-      .add_flag("--exact", format.csv.is_exact, "keep the blanks and apostrophes of text in CSV")
-      ->needs(key);
-  command.add_flag("--decimal-comma", format.csv.has_decimal_comma, "1.234,5 is a number in CSV")
-      ->needs(key);
-  command
-      .add_flag("--thousands-comma", format.csv.has_thousands_comma, "1,234.5 is a number in CSV")
-      ->needs(key)
-      ->excludes("--decimal-comma");
+  add_csv_options(command, format.csv, key);
   command
       .add_option("--duration-unit", format.duration_unit,
-                  "unit of durations that are numbers: s, ms, us or ns; default: ns")
+                  "unit of durations that are numbers: s, ms, us or ns")
       ->type_name("UNIT");
   command.add_flag("--assume-utc", format.assumes_utc, "read times without a time zone as UTC");
 }

@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "common/msgpack.hpp"
@@ -89,83 +90,35 @@ void send_row_batches(TableClient& client, ImportRows& rows, size_t end, const R
   }
 }
 
-void print_import_warning(const std::string& warning) {
-  if (!warning.empty()) std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
-}
-
 // The leader checks each batch. It also hashes the keys and unique values, because only it knows
 // their stored form.
-class ImportCheck {
- public:
-  ImportCheck(TableClient& client, ImportRows& rows) : client_(client), rows_(rows) {}
-
-  void run() {
-    RowRepeats::Findings found;
-    try {
-      rows_.rewind();
-      const auto start = [this](CallWindow& calls, const RowBatch& batch) {
-        client_.start_query(calls, has_earlier_leader_ ? "check" : "identify", {batch.packed});
-      };
-      send_row_batches(client_, rows_, rows_.size(),
-                       {"checking", start, std::bind_front(&ImportCheck::finish, this)});
-      found = repeats_.compare();
-    } catch (const ImportDuplicate& duplicate) {
-      found.refusal = duplicate.what();  // a warning may name the repair that has caused it
-    }
-    for (const std::string& warning : rows_.warnings()) print_import_warning(warning);
-    print_import_warning(found.warning);
-    if (!found.refusal.empty()) throw Failure(kUsage, found.refusal);
-  }
-
- private:
-  static uint64_t hash_of(const std::string& text) { return std::hash<std::string>()(text); }
-
-  bool finish(const raftcs::Event& reply, const RowBatch& batch) {
-    try {
-      const Json result = client_.result_of(reply);
-      add_batch(has_earlier_leader_ ? identify_locally(batch.count) : result);
-      return true;
-    } catch (const TableRefusal& refusal) {
-      // The hashes below cannot be compared with those of a leader.
-      if (refusal.status != RAFTCS_ERR_MALFORMED || rows_.position() > 0 || has_earlier_leader_)
-        throw;
-      has_earlier_leader_ = true;
-      print_import_warning(
-          "the leader runs an earlier release, so the check may miss repeated unique values, and "
-          "equal keys such as the decimals 1.0 and 1.00");
-      return false;
-    }
-  }
-
-  Json identify_locally(size_t count) {
-    Json identities = Json::array();
-    for (size_t i = 0; i < count; ++i) {
-      const std::string key = rows_.packed(i).substr(0, rows_.at(i).key_end);
-      identities.push_back(Json::array({hash_of(key), hash_of("." + key)}));
-    }
-    return identities;
-  }
-
-  void add_batch(const Json& identities) {
-    for (size_t i = 0; i < identities.size(); ++i) {
-      const Json& identity = identities[i];
+void check_rows(TableClient& client, ImportRows& rows) {
+  RowRepeats keys;
+  std::map<std::string, RowRepeats> indexes;
+  const auto start = [&client](CallWindow& calls, const RowBatch& batch) {
+    client.start_query(calls, "identify", {batch.packed});
+  };
+  const auto finish = [&](const raftcs::Event& reply, const RowBatch& /*batch*/) {
+    size_t ahead = 0;
+    for (const Json& identity : client.result_of(reply)) {
       const auto hash_at = [&identity](size_t at) {
         return RowRepeats::Hash{identity.at(at).get<uint64_t>(),
                                 identity.at(at + 1).get<uint64_t>()};
       };
-      const ImportRows::Row& row = rows_.at(i);
-      repeats_.add_row(row.line, hash_at(0), hash_of(row.written_key));
+      const size_t line = rows.at(ahead++).line;
+      keys.add(line, hash_at(0));
       for (size_t at = 2; at < identity.size(); at += 3)
-        repeats_.add_unique_value(identity[at].get<std::string>(), hash_at(at + 1));
+        indexes[identity[at].get<std::string>()].add(line, hash_at(at + 1));
     }
-    repeats_.end_batch();
-  }
-
-  TableClient& client_;
-  ImportRows& rows_;
-  RowRepeats repeats_;
-  bool has_earlier_leader_ = false;
-};
+    return true;
+  };
+  rows.rewind();
+  send_row_batches(client, rows, rows.size(), {"checking", start, finish});
+  keys.refuse("the key");
+  for (auto& [name, values] : indexes) values.refuse("the value in unique index '" + name + "'");
+  for (const std::string& warning : rows.warnings())
+    std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+}
 
 // An export's rows may hold values of its source's ctx.index, which new rows must not get again.
 void advance_index(TableClient& client, const TableTransfer& transfer) {
@@ -198,7 +151,7 @@ std::unique_ptr<ImportRows> prepare_import(TableClient& client, const TableTrans
     auto rows = std::make_unique<ImportRows>(transfer, listing);
     for (const std::string& note : rows->notes())
       std::fprintf(stderr, "raftcs: %s\n", note.c_str());
-    ImportCheck(client, *rows).run();
+    check_rows(client, *rows);
     advance_index(client, transfer);
     return rows;
   } catch (const Failure& failure) {
@@ -220,16 +173,11 @@ struct ImportConflict : Failure {
 // service has consumed a missing one, or the table was emptied for a new start.
 void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
   uint64_t missing = 0;
-  bool is_known = true;
   const auto start = [&client](CallWindow& calls, const RowBatch& batch) {
     client.start_query(calls, "check", {batch.packed});
   };
   const auto finish = [&](const raftcs::Event& reply, const RowBatch& /*batch*/) {
-    const Json count = client.result_of(reply);
-    if (count.is_null())
-      is_known = false;
-    else
-      missing += count.get<uint64_t>();
+    missing += client.result_of(reply).get<uint64_t>();
     return true;
   };
   send_row_batches(client, rows, end, {"comparing", start, finish});
@@ -238,11 +186,6 @@ void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
                          std::to_string(missing) +
                          " of them were deleted since. Add --restart to store all rows again, or "
                          "--skip-deleted to store only the rest");
-  if (!is_known)
-    std::fputs(
-        "raftcs: a leader of release 0.5 cannot check the rows of the interrupted run. If they "
-        "were deleted, import the file with --restart\n",
-        stderr);
 }
 
 ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransfer& transfer) {

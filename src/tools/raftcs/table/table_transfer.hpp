@@ -6,13 +6,12 @@
 #include <vector>
 
 #include "raftcs/context.hpp"
-#include "raftcs/csv/csv.hpp"
+#include "raftcs/csv/csv_options.hpp"
 
 namespace tools {
 
 // How an import reads its file. An option that changes the rows belongs in ImportRows::digest().
 struct ImportFormat {
-  std::string encoding, separator;      // empty: detected
   std::vector<std::string> key_fields;  // empty: objects have "key" and "row"
   std::vector<std::string> ignored_fields;
   std::string duration_unit;

@@ -418,6 +418,7 @@ class Import(SqlCommand):
                 ('Name;Preis, netto\nTee;1,50\n', ('--decimal-comma',), [('Tee', 1.5)], ''),
                 ('a,b\ntea,"1,200"\n', ('--thousands-comma',), [('tea', 1200)], ''),
                 ('a,b\n1,secret \n', (), [(1, 'secret ')], '--trim'),
+                ('a, b\n1, x\n2,"y"\n', (), [(1, 'x'), (2, 'y')], ''),
                 ('a,b\n1,secret \n', ('--trim',), [(1, 'secret')], ''),
                 ('a,b\nx,1.1\ny,1.10\n', (), [('x', '1.1'), ('y', '1.10')], 'the same number'),
                 ("a,b\n1,X'00'\n2,plain\n", (), [(1, "X'00'"), (2, 'plain')], 'as text'),

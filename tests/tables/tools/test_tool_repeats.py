@@ -80,7 +80,8 @@ class Repeats(unittest.TestCase):
                 ('id,stock,text\n7,,x\n', 'column stock', '--empty-as-default', 'stock', 100)):
             with self.subTest(text):
                 self.setUp()
-                self.assertRegex(self.load(2, 'rows', text), f'line 2: .*{why}.*{option.split()[0]}')
+                self.assertRegex(self.load(2, 'rows', text),
+                                 f'line 2: .*{why}.*{option.split()[0]}')
                 self.assertEqual(self.rows('rows'), {})
                 self.assertEqual(self.load(0, 'rows', text, *option.split()), '')
                 self.assertEqual([row[field] for row in self.rows('rows').values()], [value])
@@ -98,7 +99,8 @@ class Repeats(unittest.TestCase):
                                          ('id,text\n1,"\\N"\n', 'text', '\\N', '^$'),
                                          ('id,price\n1, 1.200 \n', 'price', '1.200', '^$'),
                                          ('id,price\n1,1.23425E+03\n', 'price', '1234.25', '^$'),
-                                         ('id,Region Name\n1,Wales\n', 'region_name', 'Wales', '^$'),
+                                         ('id,Region Name\n1,Wales\n', 'region_name', 'Wales',
+                                          '^$'),
                                          ('{"ID":1,"region-name":"x"}', 'region_name', 'x', '^$')):
             with self.subTest(text):
                 self.assertRegex(self.load(0, 'rows', text), note)

@@ -94,7 +94,7 @@ TEST(ValueInput, ValidValuesStayAsTheyAre) {
 
 TEST(ValueInput, ArgumentsWithTwoReadingsAreRefused) {
   const Case all[] = {{"duration", "3600", "refused", "--duration-unit"},
-                      {"duration", "0", "0"},
+                      {"duration", R"("PT1S")", "1000000000"},
                       {"int", "1e3", "refused", "rounded"},
                       {"int", "1.5e1", "1.5e1"},
                       {"decimal", R"("1.2E+5")", "refused", "rounded"},

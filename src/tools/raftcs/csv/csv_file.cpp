@@ -48,8 +48,11 @@ struct CsvFile::Survey {
     cells_min = std::min(cells_min, row.cells.size());
     if (columns.empty()) columns.resize(row.cells.size());
     for (size_t i = 0; i < std::min(row.cells.size(), columns.size()); ++i) {
-      quotes_all = quotes_all && row.cells[i].is_quoted;
-      const std::string_view text = without_blanks(row.cells[i].text);
+      const CsvCell& cell = row.cells[i];
+      quotes_all = quotes_all && cell.is_quoted;
+      // People omit the blank before a double quote, because many readers cannot skip it.
+      if (i > 0 && !cell.is_quoted && !cell.text.empty() && cell.text[0] != ' ') is_padded = false;
+      const std::string_view text = without_blanks(cell.text);
       if (text.empty()) continue;
       Column& column = columns[i];
       if (column.first_used_line == 0) column.first_used_line = row.line;
@@ -83,7 +86,6 @@ CsvFile::Survey CsvFile::survey() {
   for (CsvRow row; next_kept(row);) {
     if (dialect_.has_quoting && dialect_.separator == '\t' && reader_->stray_quote_line() != 0)
       break;
-    if (!row.is_padded && !reader_->is_empty(row)) found.is_padded = false;
     found.add(row);
   }
   return found;

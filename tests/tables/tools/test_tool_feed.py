@@ -409,7 +409,8 @@ class Copy(Case):
         deploy(self.cluster, 'shop', 'shop.so', shop(
             'ACCOUNT="{owner: str, cents: int = 0, key: uint64 = 0, Key: str = \\"\\", '
             'order: float = 0.0, on: bool = true}"'))
-        self.cluster.must('invoke', 'shop', 'put', '12345678901234567890.123456789', SAMPLE)
+        self.cluster.must('invoke', 'shop', 'put', '12345678901234567890.123456789', SAMPLE,
+                          '--duration-unit', 'ns')
         row = {'owner': 'a\0b', 'cents': -2**63, 'key': 2**64 - 1, 'Key': '1e3',
                'order': -1.7976931348623157e308, 'on': False}
         self.cluster.must('table', 'import', 'shop', 'accounts',

@@ -114,15 +114,15 @@ def _frozen_copies(values: List[Any], names: List[str], holders: int,
     unexplained: Dict[int, int] = {}
     owned: List[Tuple[Any, str]] = []  # each comes after all that contain it
 
-    def visit(items: Iterable[Any], name: str, references: int, is_changed: bool = False) -> None:
+    def visit(items: Iterable[Any], name: str, references: int) -> None:
         for each in filter(_needs_freezing, items):
             left = unexplained.get(id(each), sys.getrefcount(each) - _LOOP_REFERENCES)
-            unexplained[id(each)] = 0 if is_changed else left - references
+            unexplained[id(each)] = 0 if name in changed else left - references
             if left > 0 >= unexplained[id(each)]:
                 owned.append((each, name))
 
     for i, name in enumerate(names):
-        visit(map(values.__getitem__, [i]), name, holders, name in changed)
+        visit(map(values.__getitem__, [i]), name, holders)
     for value, name in owned:  # which grows meanwhile
         visit(_items(value), name, 1)
     copies: Dict[int, Any] = {}
@@ -168,7 +168,7 @@ def _places(instance: Any, service: type) -> List[Tuple[Any, str]]:
     places = [(base, name) for base in filter(is_own, service.__mro__[:-1]) for name in vars(base)]
     places += [(instance, name) for name in (*vars(instance), *slots_of(service))]
     return [(owner, name) for owner, name in places
-            if not name.startswith("__") and not name.endswith(("_cache", "Cache"))]
+            if not name.startswith("__") and not name.lower().endswith("cache")]
 
 
 class Constants:

@@ -339,12 +339,14 @@ class TableType:
             for i, decode in entry.decoders:
                 start = places[i]
                 arguments.append(decode(MEMORY[start:start + places[i + 1]]))
-        result = entry.function(*arguments)
+        try:
+            result = entry.function(*arguments)
+        finally:
+            if self._constants.lists:
+                self._constants.check_lists()
         if entry.result is None and (inspect.isawaitable(result) or inspect.isgenerator(result)
                                      or inspect.isasyncgen(result)):
             raise TypeError("a hook must finish its work before it returns: no async or yield")
-        if self._constants.lists:
-            self._constants.check_lists()
         if call.tracked:
             call.write_back()
         if entry.result is None or (result is None and entry.result is NIL):

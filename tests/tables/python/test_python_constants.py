@@ -106,7 +106,7 @@ class Frozen(RowTest):
             harness_of(type('Other', (Base,), {})).run('self.inherited.clear()')
 
     def test_caches_and_objects_are_left_alone(self):
-        for name in 'rate_cache', 'rateCache', '_cache':
+        for name in 'rate_cache', 'rateCache', '_cache', 'cache', 'RATE_CACHE':
             with_attribute('{1: []}', name).do(f'self.{name}[1].append(1); self.{name}[2] = 1')
         with_attribute('[UserDict()]').do('self.x[0][1] = 1')
 
@@ -145,6 +145,37 @@ class Frozen(RowTest):
             with self.fails('cannot change'):
                 method()
         service.run('assert not self.heap and not self.flags["on"]')
+
+    def test_a_shallow_copy_of_a_global_is_frozen_throughout(self):
+        empty = {'failures': []}
+
+        class Service(Runs):
+            def __init__(self):
+                self.log = dict(empty)
+
+            @raftcs.command
+            def fail(self, ctx: raftcs.Context) -> None:
+                self.log['failures'].append(1)
+
+        with self.warns('Service.log is frozen'):
+            service = harness_of(Service)
+        with self.fails("cannot change 'log'"):
+            service.fail()
+
+    def test_a_refused_call_fails_for_its_change_and_the_next_does_not(self):
+        class Service(Runs):
+            heap = []
+
+            @raftcs.command
+            def push(self, ctx: raftcs.Context) -> None:
+                heapq.heappush(self.heap, 1)
+                raise raftcs.Refused(1, 'wrong password')
+
+        with self.warns('Service.heap is frozen'):
+            service = harness_of(Service)
+        with self.fails("cannot change 'heap'"):
+            service.push()
+        service.run('assert not self.heap')
 
     def test_plugin_check_lists_what_a_method_changes(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -8,13 +8,12 @@
 const { isModuleNamespaceObject, isProxy } = require('node:util').types;
 
 const COMPARED_ITEMS_MAX = 1000;
-const CACHE_NAME = /(^cache|_cache|Cache)$/;
 const MUTATORS = new Map([[Map.prototype, ['set', 'delete', 'clear']],
   [Set.prototype, ['add', 'delete', 'clear']]]);
 const ADVICE = "Keep state in a table, or end the name of a cache in 'Cache'";
 
 const constants = new WeakSet();
-let callDepth = 0;
+let saved; // by each ConstantField that the running call has read, as from contentOf()
 
 const isConstant = (value) => constants.has(value);
 
@@ -30,11 +29,23 @@ function isContainer(value) {
   });
 }
 
+/** Its own and static fields, without running a getter. */
+function fieldsOf(instance) {
+  const owners = [instance];
+  let Class = Object.getPrototypeOf(instance).constructor;
+  for (; Class?.prototype; Class = Object.getPrototypeOf(Class)) owners.push(Class);
+  return owners.flatMap((owner) => Object.keys(owner)
+    .filter((name) => owner === instance || name !== 'service')
+    .map((name) => ({ owner, name, value: Object.getOwnPropertyDescriptor(owner, name).value })));
+}
+
+const isCache = ({ name }) => /cache$/i.test(name);
+
 const constantFieldsOf = (instance) =>
-  Object.entries(instance).filter(([name, value]) => !CACHE_NAME.test(name) && isContainer(value));
+  fieldsOf(instance).filter((field) => !isCache(field) && isContainer(field.value));
 
 /** The lines for raftcs-plugin-check. */
-const findingsOf = (instance) => constantFieldsOf(instance).map(([name]) =>
+const findingsOf = (instance) => constantFieldsOf(instance).map(({ name }) =>
   `the field '${name}' is a constant, so a call that changes it fails. ${ADVICE}`);
 
 function refuseChange(name) {
@@ -58,9 +69,16 @@ function guardMutators(container, name) {
   const prototype = Object.getPrototypeOf(container);
   for (const method of MUTATORS.get(prototype) ?? []) {
     Reflect.defineProperty(container, method, { value(...args) {
-      return callDepth > 0 ? refuseChange(name) : prototype[method].apply(this, args);
+      return saved ? refuseChange(name) : prototype[method].apply(this, args);
     } });
   }
+}
+
+/** Whether comparing them costs a call little. A Map can hold many that have no property. */
+function isSmall(containers) {
+  let items = 0;
+  return containers.every((each) =>
+    (items += (Array.isArray(each) ? each : Object.keys(each)).length || 1) <= COMPARED_ITEMS_MAX);
 }
 
 const contentOf = (container) => ({ container, length: container.length,
@@ -80,46 +98,68 @@ function restore({ container, length, keys, values }) {
   return true;
 }
 
-/** The containers in the fields of one instance. */
-class Constants {
-  #compared = new Map(); // by the name of their field
-  #saved; // the same for the fields that the running call has read, as from contentOf()
+/** A field of the service that holds a container. */
+class ConstantField {
+  #containers;
 
-  constructor(instance) {
-    const caches = Object.keys(instance).filter((x) => CACHE_NAME.test(x)).map((x) => instance[x]);
-    for (const [name, value] of constantFieldsOf(instance)) {
-      const containers = containersIn(value, caches);
-      let items = 0;
-      for (const each of containers) {
-        if (!isConstant(each)) guardMutators(each, name);
-        constants.add(each);
-        if (items <= COMPARED_ITEMS_MAX) items += Object.values(each).length;
-      }
-      if (items <= COMPARED_ITEMS_MAX) this.#compared.set(name, containers);
-      else containers.forEach(Object.freeze);
+  constructor(name, containers) {
+    this.name = name;
+    for (const each of containers) {
+      if (!isConstant(each)) guardMutators(each, name);
+      constants.add(each);
     }
+    this.#containers = isSmall(containers) ? containers : [];
+    if (this.#containers.length === 0) containers.forEach(Object.freeze);
   }
 
-  noteRead(name) {
-    if (!this.#saved || !this.#compared.has(name) || this.#saved.has(name)) return;
-    this.#saved.set(name, this.#compared.get(name).map(contentOf));
-  }
-
-  /** Runs a call. A change takes precedence over what the call throws, such as a refusal. */
-  guard(call) {
-    this.#saved = this.#compared.size > 0 ? new Map() : undefined;
-    callDepth++;
-    try {
-      call();
-    } finally {
-      callDepth--;
-      // Fields may share a container, so the content that was saved first is restored last.
-      const changed = [...this.#saved ?? []].reverse()
-        .filter(([, contents]) => contents.filter(restore).length > 0);
-      this.#saved = undefined;
-      if (changed.length > 0) refuseChange(changed.at(-1)[0]);
-    }
+  noteRead() {
+    if (!saved || this.#containers.length === 0 || saved.has(this)) return;
+    saved.set(this, this.#containers.map(contentOf));
+    // Code outside of calls has made it large. It may still be writing, so freezing is unsafe.
+    if (!isSmall(this.#containers)) this.#containers = [];
   }
 }
 
-module.exports = { Constants, findingsOf, isConstant };
+/** Unlike a field of the instance, it may still be replaced outside of a call. */
+function watchStatic(Class, name, value, field) {
+  Reflect.defineProperty(Class, name, {
+    get() {
+      field.noteRead();
+      return value;
+    },
+    set(other) {
+      if (saved) refuseChange(name);
+      Object.defineProperty(this, name,
+        { value: other, writable: true, enumerable: true, configurable: true });
+    },
+  });
+}
+
+/** Returns the instance's own constant fields by name. Their getters must call noteRead(). */
+function protectConstants(instance) {
+  const caches = fieldsOf(instance).filter(isCache).map(({ value }) => value);
+  const own = new Map();
+  for (const { owner, name, value } of constantFieldsOf(instance)) {
+    const field = new ConstantField(name, containersIn(value, caches));
+    if (owner === instance) own.set(name, field);
+    else watchStatic(owner, name, value, field);
+  }
+  return own;
+}
+
+/** Runs a call. A change takes precedence over what the call throws, such as a refusal. */
+function guardConstants(call) {
+  const outer = saved;
+  saved = new Map();
+  try {
+    call();
+  } finally {
+    // Fields may share a container, so the content that was saved first is restored last.
+    const changed = [...saved].reverse()
+      .filter(([, contents]) => contents.filter(restore).length > 0);
+    saved = outer;
+    if (changed.length > 0) refuseChange(changed.at(-1)[0].name);
+  }
+}
+
+module.exports = { findingsOf, guardConstants, isConstant, protectConstants };

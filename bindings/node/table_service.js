@@ -11,7 +11,7 @@ const { Refused, checkName, definitionOf, isSubscription } = require('./service_
 const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
 const { Codec } = require('./table_codec.js');
-const { Constants, findingsOf } = require('./table_constants.js');
+const { findingsOf, guardConstants, protectConstants } = require('./table_constants.js');
 const { runToCompletion } = require('./table_deferred.js');
 const { addIndexLayouts, declareIndexes } = require('./table_index.js');
 const { layoutOf, note } = require('./table_rows.js');
@@ -158,10 +158,12 @@ function refuseAssignment(name) {
     'its tables. Anything else would be lost at the next deployment or failover');
 }
 
-function lock(instance, constants) {
+function lock(instance) {
+  const constants = protectConstants(instance);
   for (const [name, value] of Object.entries(instance)) {
+    const constant = constants.get(name);
     const get = () => {
-      constants.noteRead(name);
+      constant?.noteRead();
       return value;
     };
     Object.defineProperty(instance, name, { get, set: () => refuseAssignment(name) });
@@ -200,15 +202,12 @@ function mayUseContext(method) {
 /** One instance of a table service. */
 class Runner {
   #instance;
-  #constants;
   #layouts;
   #tasks; // by what task() has returned
   #methods; // in the order of the declarations
 
   constructor({ Class, methods, tasks }) {
-    this.#instance = new Class();
-    this.#constants = new Constants(this.#instance);
-    lock(this.#instance, this.#constants);
+    this.#instance = lock(new Class());
     this.#layouts = new Map(tablesOf(this.#instance).map(([name, table], number) =>
       [table, layoutOf(name, number, tableTypes.get(table))]));
     addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
@@ -235,7 +234,7 @@ class Runner {
     const method = this.#methods[number];
     const call = new Call(this.#layouts, this.#tasks, method.kind === 'query');
     try {
-      this.#constants.guard(() => this.#invoke(call, method, raw, circumstances));
+      guardConstants(() => this.#invoke(call, method, raw, circumstances));
       return undefined;
     } catch (error) {
       if (error instanceof Refused) {

@@ -13,14 +13,14 @@ const constants = () => ({ counts: { a: 1 }, bare: Object.create(null), list: [2
   map: new Map([['a', { n: 1 }]]), set: new Set([[1]]), deep: { plans: [{ ids: new Set() }] } });
 
 /** A function that passes a service with these fields to its argument, in a call. */
-function using(fields, kind = command) {
+function using(fields, kind = command, Base = class {}) {
   let action;
   let result;
-  const { service } = new Harness(class {
+  const { service } = new Harness(class extends Base {
     static service = { id: 'org.test.constants' };
     t = table('int', { name: 'str', tags: ['list', 'str'], n: field('int', { default: 0 }) });
     run = kind({}, () => { result = action(this); });
-    constructor() { Object.assign(this, fields); }
+    constructor() { Object.assign(super(), fields); }
   });
   return (given) => {
     action = given;
@@ -61,6 +61,38 @@ test('a large constant is frozen', () => {
     assert.throws(() => run(change), { code: 'PLUGIN_FAILED' });
   }
   assert.equal(run((s) => structuredClone(s.big)[1999].n), 1999);
+});
+
+test('a static field is a constant too', () => {
+  class Base {
+    static counts = { a: 1 };
+    static seen = new Set();
+    static RATE_CACHE = new Map();
+  }
+  using({}, command, Base);
+  const run = using({}, command, Base);
+  for (const change of [() => Base.counts.a++, () => { Base.counts = {}; },
+    (s) => s.constructor.seen.add(1)]) {
+    assert.throws(() => run(change), { message: /cannot change the field '(counts|seen)'/ });
+  }
+  assert.deepEqual(run(() => [Base.counts, Base.RATE_CACHE.set(1, 1).size]), [{ a: 1 }, 1]);
+  Base.counts = { b: 2 };
+  assert.equal(run(() => Base.counts.b), 2);
+});
+
+test('a call does not visit all items of a large constant', (t) => {
+  const numbers = Array.from({ length: 2000 }, (_, n) => n);
+  const fields = { sets: new Map(numbers.map((n) => [n, new Set()])), filledLater: {} };
+  const run = using(fields);
+  Object.assign(fields.filledLater, numbers);
+  const read = (s) => s.sets.size + s.filledLater[1];
+  run(read);
+  const { mock } = t.mock.method(Object, 'values');
+  assert.equal(run(read), 2001);
+  const visited = mock.calls.flatMap((call) => call.arguments);
+  assert.equal(visited.includes(fields.sets), false);
+  assert.equal(visited.includes(fields.filledLater), false);
+  fields.filledLater.more = 1;
 });
 
 test('constants keep their identity and type, and their copies can change', () => {

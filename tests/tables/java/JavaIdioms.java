@@ -216,7 +216,11 @@ final class JavaIdioms {
                 .run(c -> Tests.equal(1, c.teams.scan().stream().limit(1).toList().size()))
                 .fails("too many members", c -> List.copyOf(c.teams.values()))
                 .run(c -> c.teams.clear())
-                .warns("drops one", c -> c.words.get(0));
+                .warns("are equal", c -> c.words.get(0))
+                .fails("would lose", c -> c.words.get(0).add(new Initial("b")))
+                .fails("would lose", c -> c.words.set(0, new TreeSet<>(c.words.get(0))))
+                .warns("are equal", c -> c.words.set(0, c.words.remove(0)))
+                .run(c -> c.words.get(0).add(new Initial("b")));
     }
 
     private static void keys() throws Exception {

@@ -34,6 +34,7 @@ final class Decoder {
 
     private final Constants constants; // only for state
     private final Consumer<String> warn; // only for stored rows
+    long skippedItems; // of stored sets, because they equal another item
 
     Decoder(Constants constants) {
         this(constants, null);
@@ -103,8 +104,9 @@ final class Decoder {
         Collection<Object> set = shape.isSorted() ? new TreeSet<>() : new StoredSet();
         for (Object item : Wire.as(List.class, parsed)) {
             if (!set.add(key(shape.parts().get(0), item)) && warn != null) {
+                skippedItems++;
                 warn.accept("two stored items of a set are equal as " + shape.parts().get(0).raw()
-                        + ", so a change of the row drops one. Compare all fields");
+                        + ", so only one is read. Compare all fields");
             }
         }
         return set;

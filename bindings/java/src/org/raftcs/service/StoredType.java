@@ -34,6 +34,10 @@ final class StoredType {
         return !indexed.isEmpty();
     }
 
+    long skippedItems() {
+        return decoder.skippedItems;
+    }
+
     Object decode(Object parsed) {
         Object[] stored = new Object[indexed.size()];
         for (int i = 0; i < stored.length; i++) {

@@ -52,7 +52,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             boolean skipsUnreadable) {}
 
     /** A row that the command may change in place, and its encoding when it was read or set. */
-    record Tracked<T>(Table<?, T> table, byte[] key, T row, byte[] before) {
+    record Tracked<T>(Table<?, T> table, byte[] key, T row, byte[] before, boolean lacksItems) {
         void writeBack() {
             byte[] encoded = table.encodeRow(row);
             if (!Arrays.equals(encoded, before)) {
@@ -188,9 +188,11 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     private V read(TableContext call, byte[] key, Object parsed, long origin) {
         boolean isTracked = layout.isMutable && call.rows != null;
         Tracked<?> known = isTracked ? call.rows.get(idOf(key)) : null;
+        long skippedBefore = rowType.skippedItems();
         V row = (V) (known != null ? known.row : rowType.decode(parsed));
         if (isTracked && known == null) {
-            call.rows.put(idOf(key), new Tracked<>(this, key, row, encodeRow(row)));
+            boolean lacksItems = rowType.skippedItems() != skippedBefore;
+            call.rows.put(idOf(key), new Tracked<>(this, key, row, encodeRow(row), lacksItems));
         }
         if (tracksArrays(call)) {
             arraysIn(call).hold(key, row);
@@ -211,6 +213,11 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             throw invalid("a row", wrong);
         }
         TableContext call = context();
+        Tracked<?> old = call.rows != null && layout.isMutable ? call.rows.get(idOf(key)) : null;
+        if (old != null && old.lacksItems) {
+            fail("storing a row would lose one of two items of a set that are now equal",
+                    "Compare all fields, or delete the row before you store it");
+        }
         writes++;
         call.isOk(ServerNative.put(call.txn(), layout.number, key, encoded, origin));
     }
@@ -228,7 +235,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             arraysIn(call).hold(key, row);
         }
         if (layout.isMutable) {
-            call.rows.put(idOf(key), new Tracked<>(this, key, row, encoded));
+            call.rows.put(idOf(key), new Tracked<>(this, key, row, encoded, false));
         }
     }
 

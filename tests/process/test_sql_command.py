@@ -179,7 +179,7 @@ class Statements(SqlCommand):
         self.assertEqual(self.sql('-o', 'json', query),
                          '{"id":1,"a":"a\\u001b[31m","n":null,"r":0.1,"b":"AP8="}\n')
         self.assertEqual(self.sql('-o', 'csv', "select '=1+1' as a, 2 as b, '-3' as c, null as d"),
-                         "a,b,c,d\r\n'=1+1,2,-3,\r\n")
+                         'a,b,c,d\r\n\'=1+1,2,"-3",\r\n')
         other = self.cluster.cli('-o', 'csv', 'kv', 'get', 'x')
         self.assertEqual(other.returncode, 2, other.stderr)
 
@@ -491,6 +491,14 @@ class Import(SqlCommand):
         for name in ('old', 'new'):
             self.sql('import', '--raftcs-csv', '-', name, stdin=text)
             self.assertEqual(self.rows(f'select * from t except select * from {name}'), [])
+
+    def test_a_column_without_a_type_comes_back(self) -> None:
+        self.sql("create table t(id, v); create table again(id, v); insert into t values (1, 1), "
+                 "(2, '1'), (3, 1.0), (4, '1.0'), (5, -1e999), (6, ''), (7, null), (8, x'31')")
+        self.sql('import', '--raftcs-csv', '-', 'again',
+                 stdin=self.sql('-o', 'csv', 'select * from t'))
+        query = 'select id, quote(v) from {} order by id'
+        self.assertEqual(self.rows(query.format('again')), self.rows(query.format('t')))
 
     def test_a_script_written_for_sqlite(self) -> None:  # kLongLiteralBytes, kLiteralPartBytes
         blob, text = bytes(range(256)).hex() * 200, "ä''; --" * 9000

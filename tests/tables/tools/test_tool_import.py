@@ -118,6 +118,14 @@ class Import(unittest.TestCase):
         self.repeat(ROWS, 0, *options, '--exact')
         self.repeat(1, 0, *options)
 
+    def test_trim_resumes_an_import_of_the_trimmed_cells(self):  # which release 0.9 has hashed
+        text = 'name,m,n\n' + ''.join(f'b,{n},{n}\n' for n in range(ROWS))
+        self.file.write_text(text)
+        options = ('--key-fields', 'name,n')
+        self.interrupt((IMPORT, 1, 'reply'), 1, subprocess.Popen.kill, options=options)
+        self.file.write_text(text.replace(',', ' ,'))
+        self.repeat(1, SPENT, *options, '--trim')
+
     def test_rows_that_change_after_the_check_are_not_stored(self):
         start = self.file.read_text() + '\n' * 2**20
         last = '{"key":["c",0],"row":1}\n'

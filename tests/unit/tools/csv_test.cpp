@@ -99,6 +99,19 @@ TEST(Csv, EncodingsAreNotGuessed) {
   expect_refusal([] { utf8_of("a", "none"); }, "is unknown");
 }
 
+TEST(Csv, AByteOrderMarkMustMatchTheEncoding) {
+  EXPECT_EQ(utf8_of("\xef\xbb\xbfü", "utf8"), "ü");
+  expect_refusal([] { utf8_of("\xef\xbb\xbfü", "windows-1252"); }, "Omit --encoding");
+  expect_refusal([] { utf8_of("\xff\xfex\0"sv, "windows-1252"); }, "line 1 is not windows-1252");
+}
+
+TEST(Csv, JoinedFilesAreRefusedEvenIfTheirHeadersDiffer) {
+  for (const bool has_header : {true, false})
+    expect_refusal(
+        [&] { read(source_of("x,y\n1,2\n\xef\xbb\xbfY,X\n3,4\n"), {.has_header = has_header}); },
+        "line 3 repeats the header, or begins another file");
+}
+
 TEST(Csv, BlocksMayEndAnywhere) {
   const std::pair<std::string_view, const char*> all[] = {
       {"sep=;\r\na;b\r\n\"é\"\"\r\n😀\" ; x \r\n;\r\n1;\"\"", ""},
@@ -159,6 +172,7 @@ TEST(CsvTable, InvalidInputIsRefusedWithItsLineNumber) {
   const std::pair<const char*, const char*> all[] = {
       {"", "no rows"},
       {"a\n1\n\"b\n", "line 3 has a double quote"},
+      {"a\tb\n1\t\"x\"\n2\t\"cut", "line 3 has a double quote that is never closed"},
       {"a,b\n1,2\n3,4,5\n", "line 3 has 3 values for 2 columns"},
       {"a,b,c\nx,1,\ny,1,5,\n", "line 3 has 4 values for 3 columns"},
       {"a,b\n1\n2,3\n",
@@ -200,6 +214,39 @@ TEST(CsvTable, IsMatchedToAnExistingTable) {
           table_of(text, {}, columns, {{{"id", ""}, {"Item_name", "NOCASE"}}});
         },
         why);
+}
+
+TEST(CsvTable, ANumberBeyondTheRangeOfARealIsText) {
+  EXPECT_EQ(rows_of("a,b,c\n1e+400,1234e-5678,0.0e-400\n"),
+            R"(a TEXT|b TEXT|c REAL|["1e+400","1234e-5678",0.0])");
+}
+
+TEST(CsvTable, NumbersAreCheckedInEveryColumnThatConvertsThem) {
+  for (const char* type : {"MONEY", "STRING", "DATE"}) {
+    const std::vector<TableColumn> columns{{"a", "TEXT"}, {"b", type}};
+    const std::pair<const char*, const char*> all[] = {{"a;b\nx;1.200\n", "is ambiguous"},
+                                                       {"a,b\nx,1.23457E+11\n", "rounded"},
+                                                       {"a,b\nx,007\n", "Use a TEXT column"},
+                                                       {"a,b\nx,1\ny,1.0\n", "repeats the key"}};
+    for (const auto& [text, why] : all)
+      expect_refusal([&, text = text] { table_of(text, {}, columns, {{{"b", ""}}}); }, why);
+    EXPECT_TRUE(table_of("a;b\nx;1.200\ny;10.100.100.100\n",
+                         {.notation = NumberNotation::decimal_comma}, columns)
+                    .ends_with(R"(["x","1200"]["y","10.100.100.100"])"));
+  }
+}
+
+TEST(CsvTable, OurOwnOutputKeepsNumbersStringsAndNullApart) {
+  const CsvOptions own{.writer = CsvWriter::raftcs};
+  EXPECT_EQ(table_of("a\n\"1\"\n", own), R"(a TEXT|["1"])");
+  EXPECT_EQ(table_of("a\n1\n\"1\"\n0.5\n007\n", own, {{"a", ""}}), R"(a |[1]["1"][0.5]["007"])");
+  EXPECT_EQ(table_of("a\n\"\"\n", own, {{"a", "TEXT", true}}), R"(a TEXT|[""])");
+  for (const char* type : {"INTEGER", "TEXT"})
+    expect_refusal(
+        [&] {
+          table_of("a,b\n1,\n", own, {{"a", "INTEGER"}, {"b", type, true}});
+        },
+        "line 2: column b is empty");
 }
 
 TEST(CsvTable, OnlyOurOwnOutputHasGuards) {

@@ -50,7 +50,7 @@ TEST(SqlOutput, JsonReadsBackEqual) {
 TEST(SqlOutput, CsvRunsNothingInASpreadsheet) {
   SqlOutput output("csv", {"a", "b;c"});
   EXPECT_EQ(output.add(rows_of(R"([["=1+1", "+49 170"], ["-5", "+1.5e3"], [-5, "@x"]])")),
-            "a,\"b;c\"\r\n'=1+1,'+49 170\r\n-5,+1.5e3\r\n-5,'@x\r\n");
+            "a,\"b;c\"\r\n'=1+1,'+49 170\r\n\"-5\",\"+1.5e3\"\r\n-5,'@x\r\n");
   EXPECT_EQ(
       output.add(rows_of(R"([["'=1", "'tis"], ["say \"x\",\n", null], ["", "\tx"], [" a", "-"]])")),
       "''=1,'tis\r\n\"say \"\"x\"\",\n\",\r\n\"\",\"'\tx\"\r\n\" a\",'-\r\n");

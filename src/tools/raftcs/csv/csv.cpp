@@ -165,11 +165,10 @@ bool CsvReader::read_quoted(std::string& out) {
   const size_t line =
       text_.line() + static_cast<size_t>(std::ranges::count(text_.substr(0, begin), '\n'));
   // A cell such as `"Heroes" live` is taken literally. Tab-separated files often have no quoting
-  // at all.
-  const bool is_one_cell =
-      text_.has(at_) &&
-      out.find_first_of(std::string("\r\n") + dialect_.separator) == std::string::npos;
-  if (!is_one_cell && dialect_.separator != '\t')
+  // at all, but one that ends inside the line of an open quote may be cut off.
+  const bool is_one_line = out.find_first_of("\r\n") == std::string::npos;
+  const bool is_one_cell = is_one_line && out.find(dialect_.separator) == std::string::npos;
+  if (dialect_.separator == '\t' ? is_one_line && !text_.has(at_) : !is_one_cell || !text_.has(at_))
     refuse_line(line,
                 " has a double quote that is never closed; write a literal quote twice, inside a "
                 "quoted field");

@@ -146,7 +146,9 @@ bool CsvFile::next(CsvRow& row) {
   if (columns_.empty() || !next_kept(row)) return false;
   check_width(row);
   if (!dialect_.is_exact && repeats_header(row))
-    refuse_line(row.line, " repeats the header. Remove it, or give --exact if it is a row");
+    refuse_line(row.line,
+                " repeats the header, or begins another file with a byte order mark. Import each "
+                "file separately, or give --exact if the line is a row");
   return true;
 }
 
@@ -170,11 +172,10 @@ void CsvFile::check_width(const CsvRow& row) const {
 
 // Joined files have several headers, each perhaps after a byte order mark.
 bool CsvFile::repeats_header(const CsvRow& row) const {
+  const std::string& first = row.cells[0].text;
+  if (raftcs::detail::without_utf8_mark(first).size() != first.size()) return true;
   return options_.has_header && std::ranges::all_of(columns_, [&](const CsvColumn& column) {
-           const std::string& text = row.cells[column.position].text;
-           const std::string_view name = raftcs::detail::without_utf8_mark(text);
-           if (name.size() != text.size() && name.starts_with('"')) return true;
-           return name == header_.cells[column.position].text;
+           return row.cells[column.position].text == header_.cells[column.position].text;
          });
 }
 

@@ -39,9 +39,13 @@ class TextDecoder {
     pending_ += block;
     std::string text = convert(block.empty());
     if (number_ == 1) {
-      text = std::string(raftcs::detail::without_utf8_mark(text));
+      using raftcs::detail::without_utf8_mark;
+      if (without_utf8_mark(block) != block && without_utf8_mark(text) == text)
+        throw BadText("begins with the byte order mark of UTF-8. Omit --encoding");
+      text = std::string(without_utf8_mark(text));
       // The ASCII characters of UTF-16 are valid UTF-8 too, each next to a zero byte.
-      if (!is_named_ && text.find('\0') < text.find_first_of("\r\n")) reject(text, 0);
+      const bool may_be_wide = !is_named_ || raftcs::detail::has_utf16_mark(block);
+      if (may_be_wide && text.find('\0') < text.find_first_of("\r\n")) reject(text, 0);
     }
     // iconv lets code points above U+10FFFF pass.
     if (!is_utf8(text)) {

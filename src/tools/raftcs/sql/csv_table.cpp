@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <bit>
 #include <charconv>
+#include <cmath>
 #include <cstdlib>
 #include <deque>
 #include <utility>
@@ -64,6 +65,8 @@ Numeric numeric_kind(std::string_view text) {
     const bool is_signed = power.size() > 1 && (power[0] == '+' || power[0] == '-');
     if (!is_signed || digits_at(power.substr(1)) + 1 != power.size()) return Numeric::kNo;
     text = text.substr(0, exponent);
+    if (const double real = real_of(all); std::isinf(real) || (real == 0 && real_of(text) != 0))
+      return Numeric::kNo;
     if (whole == text.size()) return Numeric::kReal;
   }
   const std::string_view behind = text.substr(whole + 1);
@@ -90,7 +93,8 @@ class ColumnProfile {
     const std::string plain = plain_number(text, options.notation);
     const bool has_wrong_point = options.notation == NumberNotation::decimal_comma &&
                                  plain == text && plain.find('.') != std::string::npos;
-    const Numeric kind = has_wrong_point ? Numeric::kNo : numeric_kind(plain);
+    const bool is_string = options.writer == CsvWriter::raftcs && cell.is_quoted;
+    const Numeric kind = has_wrong_point || is_string ? Numeric::kNo : numeric_kind(plain);
     if (kind == Numeric::kNo) {
       if (others_++ == 0) {
         other_ = text;
@@ -121,7 +125,7 @@ class ColumnProfile {
                               std::ranges::none_of(other_, [](char c) {
                                 return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
                               });
-      if (2 * others_ <= values_ || has_digits)
+      if (writer == CsvWriter::raftcs ? others_ < values_ : 2 * others_ <= values_ || has_digits)
         why = "line " + std::to_string(other_line_) + " has \"" + value_excerpt(other_) +
               "\", which a number would not keep as written" + (advice.empty() ? "" : "; ") +
               advice;
@@ -162,7 +166,8 @@ class ColumnProfile {
 };
 
 // What a declared type says about its values. The order of the tests is that of SQLite's affinity.
-enum class Declared { integer, text, blob, real, decimal, word, unknown };
+// In a column of the kinds `word` and `other`, SQLite converts text that looks like a number.
+enum class Declared { integer, text, blob, real, decimal, word, other, none };
 Declared declared_by(const std::string& type) {
   static constexpr std::pair<const char*, Declared> kParts[] = {
       {"INT", Declared::integer}, {"CHAR", Declared::text}, {"CLOB", Declared::text},
@@ -172,11 +177,12 @@ Declared declared_by(const std::string& type) {
       {"BOOL", Declared::word}};
   for (const auto& [part, declared] : kParts)
     if (strcasestr(type.c_str(), part) != nullptr) return declared;
-  return Declared::unknown;
+  return is_any_word(type, {"", "any"}) ? Declared::none : Declared::other;
 }
 
 struct SqlCell {
-  enum class Kind { null, text, number, blob } kind = Kind::null;
+  // A `number` may be sent as text, which its column converts. An `integer` is sent as such.
+  enum class Kind { null, text, number, integer, blob } kind = Kind::null;
   std::string text{};  // the bytes of a blob
 };
 
@@ -198,16 +204,21 @@ struct SqlCellReader {
     if (std::optional<std::string> bytes = blob(cell)) return {Kind::blob, std::move(*bytes)};
     const std::string_view bare = without_blanks(cell.text);
     const bool is_own = options.writer == CsvWriter::raftcs;
-    if (has_numbers() && (is_own ? is_decimal(cell.text) : !bare.empty()))
+    const bool converts =
+        has_numbers() || declared == Declared::word || declared == Declared::other;
+    if (converts && (has_numbers() && !is_own ? !bare.empty() : is_decimal(bare)))
       return {Kind::number, number(bare)};
+    if (is_own && declared != Declared::text && !cell.is_quoted)
+      if (const Numeric kind = numeric_kind(cell.text); kind != Numeric::kNo)
+        return {kind == Numeric::kInteger ? Kind::integer : Kind::number, cell.text};
     const bool is_text = is_own || (!has_numbers() && declared != Declared::word);
     if (cell.is_null() || (bare.empty() && (!is_text || (options.trims && !cell.is_quoted)))) {
       if (!target.is_required) return {};
-      if (is_text) return {Kind::text};
+      if (is_text && !is_own) return {Kind::text};
       require_default(column, !target.default_sql.empty(), options);
       return {};  // the INSERT statement fills in the default
     }
-    if (declared == Declared::unknown && target.type.empty() && is_decimal(bare))
+    if (declared == Declared::none && !is_own && is_decimal(bare))
       notes.warn(column.label, bare, "is stored as text, because the column has no type");
     const bool is_date = column.has_only_dates && options.writer == CsvWriter::unknown;
     if (!is_text || (is_date && !cell.is_quoted))
@@ -234,6 +245,10 @@ struct SqlCellReader {
                               : declared == Declared::integer ? NumberTarget::integer
                                                               : NumberTarget::decimal;
     std::string plain = cell_number(text, kind, column, options);
+    if (!has_numbers() && numeric_kind(plain) == Numeric::kNo)
+      refuse_cell(column, text,
+                  "is that text, or a number, which SQLite stores in a column of type " +
+                      target.type + ". Use a TEXT column, or write a plain number");
     if (kind != NumberTarget::real && plain.size() > 18 && numeric_kind(plain) == Numeric::kNo &&
         !int64_of(plain) && plain.find_last_not_of("0.") > 17)
       refuse_cell(column, text,
@@ -248,6 +263,8 @@ void put_cell(std::string& out, const SqlCell& value) {
     put_nil(out);
   else if (value.kind == Kind::blob)
     put_blob(out, value.text);
+  else if (value.kind == Kind::integer)
+    put_integer(out, int64_of(value.text).value_or(0));
   else if (value.kind == Kind::number && numeric_kind(value.text) == Numeric::kReal)
     put_real(out, real_of(value.text));  // SQLite's own conversion may miss the last bit
   else
@@ -304,10 +321,11 @@ class KeyCheck {
 void read_lone_null(const std::vector<SqlCellReader>& readers, CsvRow& row) {
   if (row.cells.size() != 1 || !row.cells[0].text.empty()) return;
   const SqlCellReader& only = readers[0];
-  if ((only.declared == Declared::text || only.declared == Declared::unknown) &&
-      !only.target.is_required)
+  const bool has_text = only.declared == Declared::text || only.declared == Declared::other ||
+                        only.declared == Declared::none;
+  if (has_text && !only.target.is_required)
     refuse_cell(only.column, "", "is empty text, or NULL. Export a second column, such as rowid");
-  row.cells[0].is_quoted = false;
+  row.cells[0].is_quoted = has_text;
 }
 
 CsvOptions with_rows_of_nulls(CsvOptions options) {

@@ -54,6 +54,12 @@ bool is_sqlite(const std::string& path) {
                         : " is not an SQLite file, or is encrypted and must be decrypted first"));
 }
 
+// Ignores letter case.
+bool begins_with_any(const char* text, std::initializer_list<const char*> prefixes) {
+  return std::ranges::any_of(
+      prefixes, [text](const char* each) { return strncasecmp(text, each, strlen(each)) == 0; });
+}
+
 size_t after_sql_comments(std::string_view text) {
   for (size_t at = 0;;) {
     at = std::min(text.find_first_not_of(" \t\r\n", at), text.size());
@@ -65,31 +71,29 @@ size_t after_sql_comments(std::string_view text) {
 
 // Recognizes a dump by opening words that no CSV header starts with.
 bool begins_with_sql(const std::string& text) {
-  const size_t at = after_sql_comments(text);
-  for (const char* words : {"PRAGMA ",
-                            "BEGIN;\n",
-                            "BEGIN;\r",
-                            "BEGIN TRANSACTION",
-                            "BEGIN IMMEDIATE",
-                            "BEGIN EXCLUSIVE",
-                            "CREATE TABLE ",
-                            "CREATE VIRTUAL TABLE ",
-                            "CREATE VIEW ",
-                            "CREATE INDEX ",
-                            "CREATE UNIQUE INDEX ",
-                            "CREATE TRIGGER ",
-                            "DROP TABLE ",
-                            "DROP VIEW ",
-                            "DROP INDEX ",
-                            "DROP TRIGGER ",
-                            "ALTER TABLE ",
-                            "INSERT INTO ",
-                            "INSERT OR IGNORE ",
-                            "INSERT OR REPLACE ",
-                            "REPLACE INTO ",
-                            "DELETE FROM "})
-    if (strncasecmp(text.c_str() + at, words, strlen(words)) == 0) return true;
-  return false;
+  const char* start = &text[after_sql_comments(text)];
+  return begins_with_any(start, {"PRAGMA ",
+                                 "BEGIN;\n",
+                                 "BEGIN;\r",
+                                 "BEGIN TRANSACTION",
+                                 "BEGIN IMMEDIATE",
+                                 "BEGIN EXCLUSIVE",
+                                 "CREATE TABLE ",
+                                 "CREATE VIRTUAL TABLE ",
+                                 "CREATE VIEW ",
+                                 "CREATE INDEX ",
+                                 "CREATE UNIQUE INDEX ",
+                                 "CREATE TRIGGER ",
+                                 "DROP TABLE ",
+                                 "DROP VIEW ",
+                                 "DROP INDEX ",
+                                 "DROP TRIGGER ",
+                                 "ALTER TABLE ",
+                                 "INSERT INTO ",
+                                 "INSERT OR IGNORE ",
+                                 "INSERT OR REPLACE ",
+                                 "REPLACE INTO ",
+                                 "DELETE FROM "});
 }
 
 bool is_dump(const std::string& path, const std::string& text) {
@@ -98,9 +102,7 @@ bool is_dump(const std::string& path, const std::string& text) {
     if (path.ends_with(ending)) return false;
   if (path.ends_with(".sql") || path.ends_with(".dump")) return true;
   const size_t begin = std::min(text.find_first_not_of(" \r\n"), text.size());
-  for (const char* word : {"PRAGMA ", "BEGIN", "CREATE ", "INSERT ", "--", "/*"})
-    if (strncasecmp(text.c_str() + begin, word, strlen(word)) == 0) return true;
-  return false;
+  return begins_with_any(&text[begin], {"PRAGMA ", "BEGIN", "CREATE ", "INSERT ", "--", "/*"});
 }
 
 // A CSV header may begin with a bracket too, as in [id],[name].
@@ -120,9 +122,7 @@ bool is_json(std::string_view text) {
 
 bool is_markup(const std::string& text) {
   const size_t at = std::min(text.find_first_not_of(" \t\r\n"), text.size());
-  for (const char* begin : {"<?xml", "<!doctype", "<html", "<table"})
-    if (strncasecmp(text.c_str() + at, begin, strlen(begin)) == 0) return true;
-  return false;
+  return begins_with_any(&text[at], {"<?xml", "<!doctype", "<html", "<table"});
 }
 
 // A dump is written for sqlite3, which has foreign keys off. It creates tables in any order, and
@@ -131,10 +131,8 @@ bool needs_keys_off(const Statement& one) {
   std::istringstream in(one.text.substr(0, 64));
   std::string words;
   for (std::string word; in >> word;) words += word + " ";
-  for (const char* begin : {"create table", "drop table", "alter table", "delete ", "replace ",
-                            "insert or replace", "update or replace"})
-    if (strncasecmp(words.c_str(), begin, strlen(begin)) == 0) return true;
-  return false;
+  return begins_with_any(words.c_str(), {"create table", "drop table", "alter table", "delete ",
+                                         "replace ", "insert or replace", "update or replace"});
 }
 
 // sqlite3 ignores this PRAGMA in a transaction, and an import leaves out BEGIN and COMMIT.
@@ -164,10 +162,8 @@ void import_dump(const Context& context, SqlService& service, const std::string&
   if (!script.rest.text.empty()) script.statements.push_back(std::move(script.rest));
   auto& statements = script.statements;
   // sqlite3 writes ROLLBACK at the end of a dump that it could not finish.
-  const bool is_broken = std::any_of(
-      statements.begin(), statements.end(),
-      [](const Statement& statement) { return statement.kind == StatementKind::kRollback; });
-  if (is_broken) throw Failure(kUsage, "the dump ends with ROLLBACK: it is not complete");
+  if (std::ranges::count(statements, StatementKind::kRollback, &Statement::kind) != 0)
+    throw Failure(kUsage, "the dump ends with ROLLBACK: it is not complete");
   const Statement* begun = nullptr;
   for (const Statement& statement : statements) {
     if (statement.kind == StatementKind::kCommit) begun = nullptr;

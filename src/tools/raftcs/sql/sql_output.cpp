@@ -2,7 +2,6 @@
 #include "raftcs/sql/sql_output.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 #include "common/payload.hpp"
@@ -42,9 +41,10 @@ std::string table_cell(const Json& value) {
 
 std::string csv_text(const std::string& text) {
   std::string cell = (looks_like_formula(text) ? "'" : "") + text;
-  // Quotes distinguish an empty string from NULL, and stop readers from trimming blanks.
+  // Quotes distinguish a string from NULL, a blob or a number, and protect its blanks.
   const bool is_plain = !cell.empty() && cell.find_first_of(",;\"\r\n\t") == std::string::npos &&
-                        cell.front() != ' ' && cell.back() != ' ' && !blob_of_literal(cell);
+                        cell.front() != ' ' && cell.back() != ' ' && !blob_of_literal(cell) &&
+                        !is_decimal(cell);
   if (is_plain) return cell;
   std::string out = "\"";
   for (const char c : cell) out.append(c == '"' ? 2 : 1, c);
@@ -82,16 +82,9 @@ std::vector<std::string> unique_names(const std::vector<std::string>& columns) {
 }  // namespace
 
 std::optional<std::string> blob_of_literal(std::string_view text) {
-  if (text.size() < 3 || text.size() % 2 == 0 || (text[0] | 0x20) != 'x' || text[1] != '\'' ||
-      text.back() != '\'')
+  if (text.size() < 3 || (text[0] | 0x20) != 'x' || text[1] != '\'' || text.back() != '\'')
     return std::nullopt;
-  std::string bytes;
-  for (const char* at = &text[2]; at < &text.back(); at += 2) {
-    unsigned byte = 0;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
+  return from_hex(text.substr(2, text.size() - 3));
 }
 
 bool looks_like_formula(std::string_view cell) {

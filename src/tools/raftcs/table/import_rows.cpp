@@ -39,7 +39,7 @@ void ImportRows::add_to_digest(std::string_view text) {
   for (const char each : text) digest_ = (digest_ ^ static_cast<uint8_t>(each)) * 0x100000001b3;
 }
 
-// The encoding and the separator show in the records. --assume-utc, --empty-as-default and
+// The encoding, the separator and --trim show in the records. --assume-utc, --empty-as-default and
 // --thousands-comma only accept more values, and change none.
 void ImportRows::add_options_to_digest() {
   const ImportFormat& format = transfer_.format;
@@ -48,7 +48,6 @@ void ImportRows::add_options_to_digest() {
   if (format.csv.notation == NumberNotation::decimal_comma) add_to_digest("\ndecimal comma");
   if (format.csv.writer == CsvWriter::exact) add_to_digest("\nexact");
   if (format.csv.writer == CsvWriter::raftcs) add_to_digest("\nraftcs");
-  if (format.csv.trims) add_to_digest("\ntrim");
   if (duration_unit_ns(format.duration_unit) > 1) add_to_digest("\nunit " + format.duration_unit);
 }
 

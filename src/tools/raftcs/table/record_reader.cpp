@@ -102,12 +102,12 @@ class CsvRecordReader : public RecordReader {
   }
 
  private:
-  static std::string packed_cells(const CsvRow& row) {
+  std::string packed_cells(const CsvRow& row) const {
     std::string packed;
     put_array(packed, row.cells.size());
     for (const CsvCell& cell : row.cells) {
       packed += cell.is_quoted ? '"' : ' ';
-      put_text(packed, cell.text);
+      put_text(packed, options_.trims && !cell.is_quoted ? without_blanks(cell.text) : cell.text);
     }
     return packed;
   }

@@ -116,7 +116,7 @@ class DeploymentPlanner {
     if (count_voters(has_shared) > 1) record_.was_copied = true;
   }
 
-  // Declarations may be accepted before any member has them, so they outlast other activations.
+  // Declarations may be accepted before any member has them, so they outlast a failover.
   void forget_accepted_digest() {
     if (!is_declarations_id(record_.accepted)) record_.accepted.clear();
   }
@@ -310,6 +310,10 @@ class DeploymentPlanner {
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
     const Review review = review_code(applied_, code);
+    // The admin has weighed the hazards against the interface that this code replaces.
+    if (is_declarations_id(record_.accepted) && review.interface != applied_.get(kInterfaceKey) &&
+        record_.accepted != declarations_id(code.definition))
+      record_.accepted.clear();
     if (const auto schema =
             deployment_writes(applied_, code.definition, small, rsm::kLevelMax,
                               is_stand_in ? Occasion::running : Occasion::activation))

@@ -121,6 +121,16 @@ TEST_F(DeploymentPlan, AMajorityDoesNotRestartTheBuildOfAcceptedCode) {
   EXPECT_EQ(building(), "I");
 }
 
+TEST_F(DeploymentPlan, OtherDeclarationsEndAnAcceptance) {
+  const std::string accepted = "decl-0123456789abcdef";
+  settle("AAA");
+  settle("AAA", 0, accepted);
+  EXPECT_EQ(settle("BBB"), "B");
+  EXPECT_EQ(record().accepted, accepted);
+  EXPECT_EQ(settle("TTT"), "T");
+  EXPECT_EQ(record().accepted, "");
+}
+
 TEST_F(DeploymentPlan, MembersThatHaveNotReportedYetAreNotOutvoted) {
   EXPECT_EQ(settle("A??"), "A");
   EXPECT_EQ(settle("B??"), "A");

@@ -13,11 +13,14 @@ tables::Review review_of_last(const Lines& versions) {
   tables::Review review;
   std::string schema;
   for (const std::string& text : versions) {
-    tables::Definition code = tables::parse_definition(text + "\n").value();
+    const tables::Definition code = tables::parse_definition(text + "\n").value();
     review = tables::review_deployment(schema, review.interface, code);
     // Otherwise the leader would record the same code again and again.
     EXPECT_EQ(tables::review_deployment({}, review.interface, code).interface, review.interface);
-    schema = tables::bind(schema, &code).value();
+    tables::Definition bound = code;
+    schema = tables::bind(schema, &bound).value();
+    // Otherwise a restart or an upgrade would hold the active code.
+    EXPECT_EQ(tables::review_deployment(schema, review.interface, code).hazards(), Lines()) << text;
   }
   return review;
 }

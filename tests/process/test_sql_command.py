@@ -334,7 +334,8 @@ class Import(SqlCommand):
         process.send_signal(signal.SIGKILL)
         process.wait()
         other = self.file('other/many.csv'.replace('/', '-'), 'n,text\n1,x\n')
-        self.assertIn('an import was interrupted', self.refusal('import', other, 'many', code=2))
+        self.assertRegex(self.refusal('import', other, 'many', code=2),
+                         'an import was interrupted.*--trim')
         _, error = self.run_sql('import', path)
         self.assertIn('resuming at line', error)
         self.assertEqual(self.rows('select count(*), count(distinct n), min(n), max(n) from many'),

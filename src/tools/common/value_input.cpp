@@ -60,6 +60,16 @@ std::optional<Json> mongo_scalar(const ValueType& type, const Json& value) {
   }
 }
 
+// PostgreSQL writes old local times with offsets such as +00:19:32, which RFC 3339 does not have.
+void convert_mean_time(const std::string& text, Json& value) {
+  const size_t zone = std::min(text.find_last_of("+-"), text.size());
+  const std::optional<TimeParts> local = split_time(text.substr(0, zone));
+  const std::optional<int64_t> offset_ns = duration_of_text(text.substr(zone));
+  if (!local || !local->offset.empty() || !offset_ns || text.rfind(':') + 3 != text.size()) return;
+  const int64_t ms = local->utc.time_since_epoch().count() * 1000 - *offset_ns / 1'000'000;
+  value = time_of_unix_ms(ms).value_or("").substr(0, 19) + local->clock.substr(8) + "Z";
+}
+
 // pandas and MongoDB write a date as its midnight.
 void convert_date(Json& value) {
   const std::optional<TimeParts> time = split_time(unquoted_json(value));
@@ -130,15 +140,18 @@ void ValueInput::convert(const ValueType& type, Json& value, const std::string& 
   if (type.kind == Kind::optional) return convert(type.parts[0], value, path);
   if (type.kind == Kind::record) return convert_fields(type.parts, value, path + ".");
   if (type.kind == Kind::map) return convert_map(type, value, path);
-  if (type.kind == Kind::list) {
-    if (!value.is_array()) return;
+  if (type.kind == Kind::list && value.is_array())
     for (Json& item : value) convert(type.parts[0], item, path + "[]");
-    return;
-  }
+  if (type.kind == Kind::list) return;
   if (std::optional<Json> scalar = mongo_scalar(type, value)) value = std::move(*scalar);
   if (!options_.has_exact_forms() &&
       (type.format == "decimal" || (type.kind == Kind::integer && value.is_binary())))
     refuse_hidden_digits(unquoted_json(value), path);
+  if (type.kind == Kind::integer && type.format.empty() && value.is_binary() &&
+      !exact_integer(value))
+    throw WrongArguments(path + " is not of type " + type.text +
+                         ": it has a fraction, is too large, or was written as a float, which may "
+                         "have rounded it. Write all its digits");
   if (type.format == "timestamp") convert_timestamp(value, path);
   if (type.format == "date") convert_date(value);
   if (type.format == "duration") convert_duration(value, path);
@@ -178,7 +191,7 @@ void ValueInput::convert_timestamp(Json& value, const std::string& path) const {
                          " is a number, not a timestamp such as 2026-01-31T08:30:00Z. "
                          "pandas writes those with date_format='iso'");
   const std::optional<TimeParts> time = split_time(text);
-  if (!time) return;
+  if (!time) return convert_mean_time(text, value);
   if (time->offset.empty() && !options_.assumes_utc)
     throw WrongArguments(
         path + " has no time zone in " + value_excerpt(text) +

@@ -249,6 +249,41 @@ TEST(CsvTable, OurOwnOutputKeepsNumbersStringsAndNullApart) {
         "line 2: column b is empty");
 }
 
+TEST(CsvTable, ADecimalCommaMayHaveAUnit) {
+  for (const std::string cell : {"1,50 €", "€1,50", "-2,5%", "(1.000,50)", "Fr.1,50", "5,- €"})
+    expect_refusal([&] { table_of("a\tb\n1.200\t" + cell + "\n"); }, "'1.200' is ambiguous");
+  for (const std::string cell : {"Main St 12, Leeds", "[1,2]", "a,b", "1,2,3", ","})
+    EXPECT_TRUE(table_of("a\tb\n1.200\t" + cell + "\n").starts_with("a REAL|")) << cell;
+}
+
+TEST(CsvTable, AnExponentAmongIntegersStaysText) {
+  EXPECT_EQ(rows_of("a,b\n4.00638E+12,1e+22\n12345678,0.5\n"),
+            R"(a TEXT|b REAL|["4.00638E+12",1e+22]["12345678",0.5])");
+}
+
+TEST(CsvTable, FormatsWithoutQuotingAreExportedAsCsv) {
+  const CsvOptions exact{.writer = CsvWriter::exact};
+  expect_refusal([] { table_of("a\tb\n1\t\\N\n"); }, "format. Export the data as CSV");
+  for (const char* text : {"a\tb\n1\t\"Heroes\"\n", "a|b\n1|\"Heroes\"\n"})
+    expect_refusal([&] { table_of(text, exact); }, "line 2: column b: 'Heroes' is in double");
+  EXPECT_EQ(rows_of("a\tb\n\"\"\t\"x\ty\"\n", exact), R"(a TEXT|b TEXT|["","x\ty"])");
+}
+
+TEST(CsvTable, PythonBytesAndNanAreRefused) {
+  for (const CsvWriter writer : {CsvWriter::unknown, CsvWriter::exact})
+    expect_refusal(
+        [&] {
+          table_of("a\nb'\\x00'\n", {.writer = writer}, {{"a", "BLOB"}});
+        },
+        "Python's bytes");
+  expect_refusal([] { table_of("a\nNaN\n", {}, {{"a", "REAL"}}); }, "cannot be stored");
+}
+
+TEST(CsvTable, NamesMatchInTheLetterCaseOfAnyScript) {
+  EXPECT_EQ(table_of("Änderung,ЦЕНА\nx,y\n", {}, {{"цена", "TEXT"}, {"änderung", "TEXT"}}),
+            R"(änderung TEXT|цена TEXT|["x","y"])");
+}
+
 TEST(CsvTable, OnlyOurOwnOutputHasGuards) {
   const char* text = "a\n'=1+1\n''=1\n'-5\n'tis\n";
   EXPECT_EQ(rows_of(text, {.writer = CsvWriter::raftcs}),

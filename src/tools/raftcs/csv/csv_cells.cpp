@@ -25,15 +25,15 @@ std::string_view without_guard(std::string_view text, const CsvColumn& column, C
 }
 
 void refuse_escapes(std::string_view text, const CsvColumn& column) {
-  if (text == "\\N")
-    refuse_cell(column, text,
-                "is that text, or an absent value. Give --exact to keep the text, or leave the "
-                "cell empty");
+  const bool is_null = text == "\\N";
   if (column.may_have_escapes && text.find('\\') != std::string_view::npos &&
-      tsv_unescape(text) != text)
+      (is_null || tsv_unescape(text) != text))
     refuse_cell(column, text,
-                "has a backslash that is text, or begins an escape. Give --exact to keep the text, "
-                "or export the data as CSV");
+                "has a backslash that is text, or begins an escape, as in PostgreSQL's text "
+                "format. Export the data as CSV. Give --exact only if the file has no escapes");
+  if (is_null)
+    refuse_cell(column, text,
+                "is that text, or an absent value. Leave the cell empty, or keep it with --exact");
 }
 
 }  // namespace
@@ -48,6 +48,11 @@ bool is_any_word(std::string_view text, std::initializer_list<std::string_view> 
       words, [&](std::string_view word) { return std::ranges::equal(text, word, {}, fold, fold); });
 }
 
+void refuse_python_bytes(std::string_view text, const CsvColumn& column) {
+  if ((text.starts_with("b'") || text.starts_with("b\"")) && text.ends_with(text[1]))
+    refuse_cell(column, text, "is that text, or Python's bytes. Write bytes in hex, as \\x00ff");
+}
+
 std::string_view cell_text(const CsvCell& cell, const CsvColumn& column, const CsvOptions& options,
                            ValueInput& notes) {
   const std::string_view bare = cell.is_quoted ? cell.text : without_blanks(cell.text);
@@ -59,6 +64,11 @@ std::string_view cell_text(const CsvCell& cell, const CsvColumn& column, const C
     if (text.empty() && column.may_quote_null)
       notes.warn(column.label, text, "is empty text. For an absent value, omit the double quotes");
   }
+  if (options.writer == CsvWriter::exact && column.may_keep_quotes && cell.is_quoted &&
+      !text.empty() && text.find_first_of("\"\t|\r\n") == std::string_view::npos)
+    refuse_cell(column, text,
+                "is in double quotes that are text, as sqlite3 writes them, or enclose it. Export "
+                "the data as CSV, or omit --exact to remove the quotes");
   return without_guard(text, column, options.writer);
 }
 
@@ -79,9 +89,13 @@ std::string cell_number(std::string_view text, NumberTarget target, const CsvCol
   if (!is_decimal(plain)) {
     if (target == NumberTarget::real && is_any_word(text, {"inf", "-inf", "infinity", "-infinity"}))
       return text.starts_with('-') ? "-1e999" : "1e999";
-    const std::string advice = comma_advice(text);
-    refuse_cell(column, text,
-                "is not a number; " + (advice.empty() ? "write one such as -1200.5" : advice));
+    if (is_any_word(text, {"nan"}))
+      refuse_cell(column, text, "cannot be stored in this column. Leave the cell empty");
+    std::string advice = comma_advice(text);
+    if (advice.empty())
+      advice = std::string("write one without blanks or a unit, such as -1200") +
+               (options.notation == NumberNotation::decimal_comma ? ",5" : ".5");
+    refuse_cell(column, text, "is not a number; " + advice);
   }
   if (options.writer == CsvWriter::raftcs) return plain;
   const bool has_point = plain.find('.') != std::string::npos;
@@ -91,8 +105,9 @@ std::string cell_number(std::string_view text, NumberTarget target, const CsvCol
       (column.may_group_with_points || target == NumberTarget::integer) &&
       with_point(plain) != plain)
     refuse_cell(column, text,
-                "is ambiguous. Give --decimal-comma if it means " + with_point(plain) +
-                    ", or --thousands-comma if its point is a decimal point");
+                "is ambiguous, because spreadsheets may group thousands with points. Give "
+                "--decimal-comma if it means " +
+                    with_point(plain) + ", or --thousands-comma if its point is a decimal point");
   if (target != NumberTarget::real) refuse_hidden_digits(plain, column.label);
   return plain;
 }

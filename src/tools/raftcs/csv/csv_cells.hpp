@@ -18,12 +18,16 @@ struct CsvColumn {
   size_t position = 0;                 // among the cells of a row
   bool may_group_with_points = false;  // 1.200 may mean 1200
   bool may_have_escapes = false;       // tab-separated files often have them instead of quotes
+  bool may_keep_quotes = false;        // sqlite3 writes tabs and bars without any quoting
   bool may_quote_null = false;         // a program that quotes every cell writes NULL as ""
   bool has_only_dates = false;
 };
 
 [[noreturn]] void refuse_cell(const CsvColumn& column, std::string_view text,
                               const std::string& why);
+
+// pandas writes bytes as Python prints them.
+void refuse_python_bytes(std::string_view text, const CsvColumn& column);
 
 // The result refers to the cell. Notes go to `notes`.
 std::string_view cell_text(const CsvCell& cell, const CsvColumn& column, const CsvOptions& options,

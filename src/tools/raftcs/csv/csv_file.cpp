@@ -2,7 +2,9 @@
 #include "raftcs/csv/csv_file.hpp"
 
 #include <algorithm>
-#include <cctype>
+#include <clocale>
+#include <cstdlib>
+#include <cwctype>
 #include <utility>
 
 #include "raftcs/csv/csv_numbers.hpp"
@@ -18,17 +20,35 @@ bool is_iso_date(std::string_view text) {
          text[7] == '-' && text.find_first_not_of("0123456789-+:. TZ") == std::string_view::npos;
 }
 
+// Recognizes 1,50 also with a unit or sign around it, as in -1,50 kg and 5,-, but not in JSON.
+bool has_decimal_comma(std::string_view text) {
+  const size_t comma = text.find(',');
+  if (comma == std::string_view::npos || text[0] == '[' || text[0] == '{') return false;
+  text.remove_prefix(text.find_last_not_of("0123456789.,", comma) + 1);
+  const std::string_view number = text.substr(0, text.find_first_not_of("0123456789.,"));
+  return !text.substr(number.size() - 1).starts_with(", ") &&
+         is_decimal(with_point(number.substr(number.find_first_not_of('.'))));
+}
+
+std::wstring folded_name(std::string_view name) {
+  static const locale_t kUtf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  const std::string bare(without_blanks(name));
+  std::wstring wide(bare.begin(), bare.end());
+  const locale_t before = uselocale(kUtf8);
+  wide.resize(std::min(wide.size(), std::mbstowcs(wide.data(), bare.c_str(), wide.size())));
+  for (wchar_t& c : wide)
+    c = c == ' ' || c == '-' ? L'_' : static_cast<wchar_t>(std::towupper(static_cast<wint_t>(c)));
+  uselocale(before);
+  return wide;
+}
+
 }  // namespace
 
 std::optional<size_t> position_of_name(const std::vector<std::string>& names,
                                        const std::string& name) {
-  const auto fold = [](unsigned char c) { return c == ' ' || c == '-' ? '_' : std::tolower(c); };
-  const auto is_similar = [&](const std::string& each) {
-    return std::ranges::equal(without_blanks(each), without_blanks(name), {}, fold, fold);
-  };
-  const auto found = std::ranges::count_if(names, is_similar) == 1
-                         ? std::ranges::find_if(names, is_similar)
-                         : std::ranges::find(names, name);
+  auto found = std::ranges::find(names, name);
+  if (found == names.end() && std::ranges::count(names, folded_name(name), folded_name) == 1)
+    found = std::ranges::find(names, folded_name(name), folded_name);
   if (found == names.end()) return std::nullopt;
   return static_cast<size_t>(found - names.begin());
 }
@@ -59,8 +79,7 @@ struct CsvFile::Survey {
       column.has_only_dates = column.has_only_dates && is_iso_date(text);
       if (!column.has_decimal_point && text.find('.') != std::string_view::npos)
         column.has_decimal_point = is_decimal(text) && with_point(text) == text;
-      if (!has_decimal_commas && text.find(',') != std::string_view::npos)
-        has_decimal_commas = is_decimal(with_point(text));
+      has_decimal_commas = has_decimal_commas || has_decimal_comma(text);
     }
   }
 };
@@ -96,6 +115,7 @@ void CsvFile::choose_columns(const Survey& found) {
   // A program that separates values with commas writes no decimal commas.
   const bool may_group_with_points =
       separator == ';' || (found.has_decimal_commas && !(dialect_.is_exact && separator == ','));
+  const bool may_keep_quotes = (separator == '\t' || separator == '|') && !found.quotes_all;
   bool has_name = false;
   for (size_t i = 0; i < found.columns.size(); ++i) {
     const Survey::Column& seen = found.columns[i];
@@ -114,6 +134,7 @@ void CsvFile::choose_columns(const Survey& found) {
                         .position = i,
                         .may_group_with_points = may_group_with_points && !seen.has_decimal_point,
                         .may_have_escapes = separator == '\t',
+                        .may_keep_quotes = may_keep_quotes,
                         .may_quote_null = found.quotes_all,
                         .has_only_dates = seen.has_only_dates && seen.first_used_line != 0});
   }

@@ -9,6 +9,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <deque>
+#include <tuple>
 #include <utility>
 
 #include "common/packing.hpp"
@@ -96,19 +97,18 @@ class ColumnProfile {
     const bool is_string = options.writer == CsvWriter::raftcs && cell.is_quoted;
     const Numeric kind = has_wrong_point || is_string ? Numeric::kNo : numeric_kind(plain);
     if (kind == Numeric::kNo) {
-      if (others_++ == 0) {
-        other_ = text;
-        other_line_ = line;
-      }
+      if (others_++ == 0) std::tie(other_, other_line_) = std::pair(text, line);
       return;
     }
-    has_reals_ = has_reals_ || kind == Numeric::kReal;
+    if (kind == Numeric::kReal) ++reals_;
     // A number with a comma may need its quotes.
     if (!cell.is_quoted || text.find(',') != std::string_view::npos) has_bare_number_ = true;
     if (others_ > 0) return;
     const int64_t integer = kind == Numeric::kInteger ? int64_of(plain).value_or(0) : 0;
     if (integer > (int64_t{1} << 53) || integer < -(int64_t{1} << 53)) large_integer_ = plain;
     const double real = kind == Numeric::kReal ? real_of(plain) : static_cast<double>(integer);
+    if (plain.find('+') != std::string::npos && real == std::trunc(real) && rounded_++ == 0)
+      rounded_line_ = line;
     numbers_.push_back({std::bit_cast<uint64_t>(real), std::hash<std::string>()(plain), line});
   }
 
@@ -133,9 +133,12 @@ class ColumnProfile {
     }
     if (!has_bare_number_ && file_has_bare_numbers)
       why = "its values are in quotes, unlike other numbers";
-    else if (has_reals_)
+    else if (reals_ > 0 && reals_ == rounded_ && reals_ < values_ && writer != CsvWriter::raftcs)
+      why = "line " + std::to_string(rounded_line_) +
+            " has an exponent among integers, so a spreadsheet may have rounded it";
+    else if (reals_ > 0)
       why = loss_as_real();
-    return !why.empty() ? "TEXT" : has_reals_ ? "REAL" : "INTEGER";
+    return !why.empty() ? "TEXT" : reals_ > 0 ? "REAL" : "INTEGER";
   }
 
  private:
@@ -158,8 +161,9 @@ class ColumnProfile {
            "table with a REAL column";
   }
 
-  size_t values_ = 0, others_ = 0, blobs_ = 0;
-  bool has_reals_ = false, has_bare_number_ = false;
+  size_t values_ = 0, others_ = 0, blobs_ = 0, reals_ = 0;
+  size_t rounded_ = 0, rounded_line_ = 0;  // whole numbers with an exponent, such as 4.1E+12
+  bool has_bare_number_ = false;
   std::string other_, large_integer_;  // `other_` is the first value that is not a number
   size_t other_line_ = 0;
   std::deque<Number> numbers_;
@@ -193,25 +197,21 @@ struct SqlCellReader {
   const Declared declared;
   const CsvOptions& options;
   ValueInput& notes;
-
-  bool has_numbers() const {
-    return declared == Declared::integer || declared == Declared::real ||
-           declared == Declared::decimal;
-  }
+  const bool has_numbers =
+      declared == Declared::integer || declared == Declared::real || declared == Declared::decimal;
 
   SqlCell read(const CsvCell& cell) const {
     using Kind = SqlCell::Kind;
     if (std::optional<std::string> bytes = blob(cell)) return {Kind::blob, std::move(*bytes)};
     const std::string_view bare = without_blanks(cell.text);
     const bool is_own = options.writer == CsvWriter::raftcs;
-    const bool converts =
-        has_numbers() || declared == Declared::word || declared == Declared::other;
-    if (converts && (has_numbers() && !is_own ? !bare.empty() : is_decimal(bare)))
+    const bool converts = has_numbers || declared == Declared::word || declared == Declared::other;
+    if (converts && (has_numbers && !is_own ? !bare.empty() : is_decimal(bare)))
       return {Kind::number, number(bare)};
     if (is_own && declared != Declared::text && !cell.is_quoted)
       if (const Numeric kind = numeric_kind(cell.text); kind != Numeric::kNo)
         return {kind == Numeric::kInteger ? Kind::integer : Kind::number, cell.text};
-    const bool is_text = is_own || (!has_numbers() && declared != Declared::word);
+    const bool is_text = is_own || (!has_numbers && declared != Declared::word);
     if (cell.is_null() || (bare.empty() && (!is_text || (options.trims && !cell.is_quoted)))) {
       if (!target.is_required) return {};
       if (is_text && !is_own) return {Kind::text};
@@ -230,6 +230,7 @@ struct SqlCellReader {
   std::optional<std::string> blob(const CsvCell& cell) const {
     std::optional<std::string> bytes = blob_of_cell(cell);
     if (options.writer == CsvWriter::raftcs) return bytes;
+    if (declared == Declared::blob) refuse_python_bytes(cell.text, column);
     if (declared == Declared::blob)  // PostgreSQL writes \x00ff
       return cell.text.starts_with("\\x") ? from_hex(cell.text.substr(2)) : bytes;
     if (!bytes || options.writer == CsvWriter::exact) return std::nullopt;
@@ -245,7 +246,7 @@ struct SqlCellReader {
                               : declared == Declared::integer ? NumberTarget::integer
                                                               : NumberTarget::decimal;
     std::string plain = cell_number(text, kind, column, options);
-    if (!has_numbers() && numeric_kind(plain) == Numeric::kNo)
+    if (!has_numbers && numeric_kind(plain) == Numeric::kNo)
       refuse_cell(column, text,
                   "is that text, or a number, which SQLite stores in a column of type " +
                       target.type + ". Use a TEXT column, or write a plain number");
@@ -411,10 +412,8 @@ void CsvTable::read_rows(const std::vector<UniqueKey>& keys) {
         const CsvCell& cell = row.cells[readers[i].column.position];
         const SqlCell& value = values[i] = readers[i].read(cell);
         put_cell(packed, value);
-        if (value.kind == SqlCell::Kind::null)
-          put_nil(as_strings);
-        else
-          put_text(as_strings, value.kind == SqlCell::Kind::blob ? cell.text : value.text);
+        const std::string& text = value.kind == SqlCell::Kind::blob ? cell.text : value.text;
+        value.kind == SqlCell::Kind::null ? put_nil(as_strings) : put_text(as_strings, text);
       }
       for (KeyCheck& check : checks) check.add(values, row.line);
       rows_.push_back({row.line, packed, as_strings == packed ? "" : as_strings});

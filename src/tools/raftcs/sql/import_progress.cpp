@@ -40,8 +40,8 @@ size_t ImportProgress::find_begin(SqlService& service) {
   const size_t next = rows.at(0).at(0);
   if (next <= count_ && rows[0][1] == digest_to(next)) return next;
   throw Failure(kUsage,
-                "an import was interrupted, and this file is another: repeat that import, or give "
-                "it up with drop table " +
+                "an import was interrupted, and this one differs: repeat that import (with --trim "
+                "if 0.9 began it from CSV), or give it up with drop table " +
                     terminal_text(quoted_name(name_)));
 }
 

@@ -1,13 +1,11 @@
 // sql_import.cpp: see sql_import.hpp.
 #include "raftcs/sql/sql_import.hpp"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <map>
-#include <memory>
 #include <sstream>
 #include <utility>
 
@@ -27,31 +25,24 @@ namespace tools {
 
 namespace {
 
-constexpr const char* kSqliteNames[] = {".db", ".db3", ".s3db", ".sqlite", ".sqlite3"};
-
-// Returns the file name without its directory and extension: "orders" for data/orders.csv.
-std::string stem_of(const std::string& path) {
-  const std::string name = path.substr(path.find_last_of('/') + 1);
-  return name.substr(0, name.find_last_of('.'));
-}
-
 constexpr std::string_view kSqliteMark{"SQLite format 3\0", 16};
+
+bool ends_with_any(const std::string& path, std::initializer_list<const char*> endings) {
+  return std::ranges::any_of(endings, [&](const char* each) { return path.ends_with(each); });
+}
 
 bool is_sqlite(const std::string& path) {
   // Bytes read from a pipe here would be missing from the import.
-  struct stat status = {};
-  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
+  if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored)) return false;
   char begin[kSqliteMark.size()];
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "rb"), std::fclose);
-  const size_t size = file ? std::fread(begin, 1, sizeof begin, file.get()) : 0;
+  std::ifstream file(path, std::ios::binary);
+  const auto size = static_cast<size_t>(file.read(begin, sizeof begin).gcount());
   if (std::string_view(begin, size) == kSqliteMark) return true;
-  const bool is_named_so = std::any_of(std::begin(kSqliteNames), std::end(kSqliteNames),
-                                       [&](const char* ending) { return path.ends_with(ending); });
-  if (!file || !is_named_so) return false;
-  throw Failure(
-      kUsage,
-      path + (size == 0 ? " is empty: there is nothing to import"
-                        : " is not an SQLite file, or is encrypted and must be decrypted first"));
+  if (!file.is_open() || !ends_with_any(path, {".db", ".db3", ".s3db", ".sqlite", ".sqlite3"}))
+    return false;
+  if (size == 0) throw Failure(kUsage, path + " is empty: there is nothing to import");
+  throw Failure(kUsage,
+                path + " is not an SQLite file, or is encrypted and must be decrypted first");
 }
 
 // Ignores letter case.
@@ -72,35 +63,20 @@ size_t after_sql_comments(std::string_view text) {
 // Recognizes a dump by opening words that no CSV header starts with.
 bool begins_with_sql(const std::string& text) {
   const char* start = &text[after_sql_comments(text)];
-  return begins_with_any(start, {"PRAGMA ",
-                                 "BEGIN;\n",
-                                 "BEGIN;\r",
-                                 "BEGIN TRANSACTION",
-                                 "BEGIN IMMEDIATE",
-                                 "BEGIN EXCLUSIVE",
-                                 "CREATE TABLE ",
-                                 "CREATE VIRTUAL TABLE ",
-                                 "CREATE VIEW ",
-                                 "CREATE INDEX ",
-                                 "CREATE UNIQUE INDEX ",
-                                 "CREATE TRIGGER ",
-                                 "DROP TABLE ",
-                                 "DROP VIEW ",
-                                 "DROP INDEX ",
-                                 "DROP TRIGGER ",
-                                 "ALTER TABLE ",
-                                 "INSERT INTO ",
-                                 "INSERT OR IGNORE ",
-                                 "INSERT OR REPLACE ",
-                                 "REPLACE INTO ",
-                                 "DELETE FROM "});
+  return begins_with_any(
+             start, {"PRAGMA ", "BEGIN;\n", "BEGIN;\r", "BEGIN TRANSACTION", "BEGIN IMMEDIATE",
+                     "BEGIN EXCLUSIVE", "INSERT INTO ", "INSERT OR IGNORE ", "INSERT OR REPLACE ",
+                     "REPLACE INTO ", "DELETE FROM "}) ||
+         begins_with_any(start,
+                         {"CREATE TABLE ", "CREATE VIRTUAL TABLE ", "CREATE VIEW ", "CREATE INDEX ",
+                          "CREATE UNIQUE INDEX ", "CREATE TRIGGER ", "DROP TABLE ", "DROP VIEW ",
+                          "DROP INDEX ", "DROP TRIGGER ", "ALTER TABLE "});
 }
 
 bool is_dump(const std::string& path, const std::string& text) {
-  if (!path.ends_with(".csv") && !path.ends_with(".tsv") && begins_with_sql(text)) return true;
-  for (const char* ending : {".csv", ".tsv", ".txt"})
-    if (path.ends_with(ending)) return false;
-  if (path.ends_with(".sql") || path.ends_with(".dump")) return true;
+  if (ends_with_any(path, {".csv", ".tsv"})) return false;
+  if (ends_with_any(path, {".sql", ".dump"}) || begins_with_sql(text)) return true;
+  if (path.ends_with(".txt")) return false;
   const size_t begin = std::min(text.find_first_not_of(" \r\n"), text.size());
   return begins_with_any(&text[begin], {"PRAGMA ", "BEGIN", "CREATE ", "INSERT ", "--", "/*"});
 }
@@ -317,9 +293,8 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
                                 "own names");
     return import_sqlite(context, service, options.file);
   }
-  for (const char* ending : {".json", ".jsonl", ".ndjson"})
-    if (options.file.ends_with(ending))
-      throw Failure(kUsage, options.file + " is JSON: import takes an SQLite file, a dump or CSV");
+  if (ends_with_any(options.file, {".json", ".jsonl", ".ndjson"}))
+    throw Failure(kUsage, options.file + " is JSON: import takes an SQLite file, a dump or CSV");
   ImportFile file(is_stream ? "" : options.file);
   std::string bytes;
   for (size_t number = 0; bytes.size() == number * ImportFile::kBlockBytes; ++number)
@@ -342,9 +317,9 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
     throw Failure(kUsage,
                   "the input is SQL, not CSV: import it without a table name, from a file that "
                   "ends with .sql. If it is CSV, give --separator");
-  import_csv(
-      context, service, options.table.empty() ? stem_of(options.file) : options.table,
-      [&] { return decoded_text(blocks_of(bytes), options.csv.encoding); }, options.csv);
+  const std::string stem = std::filesystem::path(options.file).stem();
+  const TextSource source = [&] { return decoded_text(blocks_of(bytes), options.csv.encoding); };
+  import_csv(context, service, options.table.empty() ? stem : options.table, source, options.csv);
   return kDone;
 }
 

@@ -31,10 +31,6 @@ struct CellReader {
   const CsvColumn& column;
   const CsvOptions& options;
 
-  [[noreturn]] void refuse(const std::string& advice) const {
-    refuse_cell(column, text, "is not of type " + type.text + "; " + advice);
-  }
-
   Json value() const {
     if (type.format == "json" || type.kind == Kind::record || !type.parts.empty())
       return json(text);
@@ -55,14 +51,15 @@ struct CellReader {
     try {
       return read_json(written, kTypedJsonDepthMax, RepeatedKeys::refuse);
     } catch (const BadJson& bad) {
-      refuse(std::string("write it as JSON. It ") + bad.what());
+      refuse_cell(column, written,
+                  "is not of type " + type.text + "; write it as JSON. It " + bad.what());
     }
   }
 
   Json boolean() const {
     if (is_any_word(text, {"true", "t", "yes", "y", "1"})) return true;
     if (is_any_word(text, {"false", "f", "no", "n", "0"})) return false;
-    refuse("write true or false");
+    refuse_cell(column, text, "is not of type bool; write true or false");
   }
 };
 
@@ -81,6 +78,7 @@ std::optional<Json> value_of_cell(const ValueType& field, const CsvCell& cell,
   const auto is_choice = [&](std::string_view text) {
     return !type.choices.empty() && std::ranges::count(type.choices, Json(text)) != 0;
   };
+  if (type.kind == ValueType::Kind::bytes) refuse_python_bytes(cell.text, column);
   if (is_free_text || is_choice(cell.text)) {
     const std::string_view text =
         is_free_text ? cell_text(cell, column, options, input) : cell.text;

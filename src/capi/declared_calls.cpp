@@ -34,13 +34,14 @@ DeclaredCalls::Call description_query(DeclaredCalls::Call call, const std::strin
   return call;
 }
 
-bool accepts_call(const tables::Method& method, std::string_view payload) {
+Status check_call(const tables::Method& method, std::string_view payload) {
   tables::In in(payload);
   const size_t count = in.array();
   std::string arguments;
   tables::Out out(&arguments);
-  return count > 0 && in.text() == method.name &&
-         tables::read_arguments(method, &in, count - 1, &out).is_ok();
+  if (count == 0 || in.text() != method.name)
+    return {RAFTCS_ERR_MALFORMED, "the call is of another method"};
+  return tables::read_arguments(method, &in, count - 1, &out);
 }
 
 Status translate_reply(const DeclaredCalls::KnownMethod& method, client::Event* reply) {
@@ -197,7 +198,15 @@ bool DeclaredCalls::on_description(Operation& op, const client::Event& descripti
     return true;
   }
   std::string payload = tables::with_declaration(op.call.payload.view(), method.declaration);
-  if (payload.size() > payload_bytes_max_ || !accepts_call(service->method, payload)) return true;
+  if (payload.size() > payload_bytes_max_) return true;
+  if (const Status fit = check_call(service->method, payload); !fit.is_ok()) {
+    // The service has seen only positions, so it could not name an argument that it lacks.
+    if (method.client->arguments.size() > service->method.arguments.size())
+      op.held.data =
+          Bytes::adopt("wrong arguments: " + fit.text() + "; expected " + service->method.name +
+                       "(" + text_of(service->method.arguments) + ")");
+    return true;
+  }
   method.sends_declaration = true;
   return resend(op, Bytes::adopt(std::move(payload)), sender);
 }

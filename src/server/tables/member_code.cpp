@@ -193,6 +193,8 @@ void MemberCode::choose(const Code& kept) {
   request_copy(chosen, is_usable(file_.code));
   if ((copy_.is_loading() && running_ == nullptr) || may_watch_wrong_file()) chosen = nullptr;
   hold_ = next_hold(file_assessment, chosen);
+  if (hold_ == Hold::outdated)
+    file_assessment.reason.insert(0, "other code has become active, and a rollback has a hazard: ");
   if (chosen != running_) has_start_failed_ = false;
   running_ = std::move(chosen);
   missing_index_ = find_missing_index();
@@ -294,9 +296,13 @@ std::string MemberCode::accept_file_command(const std::string& name) const {
   return accept_command(name, report_.declarations.empty() ? report_.digest : report_.declarations);
 }
 
+// Requires: the file has loaded. Restoring a module leaves the file as it is, so nothing reloads.
 std::string MemberCode::held_text(const std::string& name) const {
+  const bool needs_touch = is_active(file_.code) && !file_.code->is_embedded;
   return "the deployment of " + code_name(report_.label, report_.digest) +
-         " is held: " + report_.reason +
+         " is held: " + report_.reason + ". To go back, " +
+         (needs_touch ? "restore the old modules, and then touch " + file_name_
+                      : "deploy the active code again") +
          ". To deploy it all the same, run: " + accept_file_command(name);
 }
 
@@ -330,16 +336,12 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
     // Only a warning, so that the rollout of accepted code can continue with this member.
     if (hold_ == Hold::outdated)
       return code_fault(FaultCode::code_superseded,
-                        "runs no commands or queries" + on_node +
-                            ", because other code has become active, after which its own has a "
-                            "hazard: " +
-                            report_.reason +
+                        "runs no commands or queries" + on_node + ", because " + report_.reason +
                             ". Deploy the same code on every member, or roll back with: " +
                             accept_file_command(name));
     if (is_held)
-      return code_fault(
-          FaultCode::plugin_unavailable,
-          "lacks " + active + on_node + " until you deploy that again, and " + held_text(name));
+      return code_fault(FaultCode::plugin_unavailable,
+                        "runs no commands or queries" + on_node + ", because " + held_text(name));
     std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
     if (!copy_.failure.is_ok() && copy_.failure.code() != RAFTCS_ERR_NOT_FOUND)
       text += "; " + copy_.failure.text();

@@ -10,6 +10,7 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
   using Verdict = CodeReport::Verdict;
   std::set<std::string> held, refused, pending;
   std::string lacking;  // the members whose files cannot become active
+  std::string stopped;  // those that have only held code, which may be older than the active code
   for (const MemberView& member : members) {
     const std::string name = "member " + to_string(member.id);
     if (member.is_down && !member.report) continue;
@@ -17,6 +18,8 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
       return "The leader waits until " + name + " has loaded and reported its file.";
     const CodeReport& report = *member.report;
     const FileState state = state_of_file(applied, record, member.id, report);
+    if (report.verdict == Verdict::held && report.running.empty())
+      stopped += (stopped.empty() ? "" : " and ") + name;
     if (report.verdict == Verdict::held)
       held.insert(report.declarations.empty() ? short_digest(report.digest) : report.declarations);
     else if (state == FileState::refused)
@@ -27,6 +30,9 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
       lacking += (lacking.empty() ? "" : " and ") + name;
   }
   const std::string active = short_digest(record.active);
+  if (!stopped.empty())
+    return "Deploy the active code on " + stopped + ". Accepting " + *held.begin() +
+           " would replace the active code instead, even if that is a rollback.";
   if (!held.empty()) return *held.begin() + " is held until you accept it or replace the file.";
   if (const auto& own = members.front().report; !own || !own->can_run_commands)
     return "Commands fail until a voter with the active code leads, you install a usable file, "

@@ -261,10 +261,13 @@ void check_optionals(const std::string& place, const std::vector<Field>& argumen
 void check_defaults(const CodeInterface& before, const CodeInterface& after, Review* review) {
   for (const auto& input : before.defaults)
     if (after.signatures.contains(input.first) && !after.inputs.contains(input))
-      review->warnings.push_back(input.first + ": the argument '" + input.second +
-                                 "' is missing from the code. Calls that omit it may now run "
-                                 "without it. If this code does not behave as its default says, "
-                                 "stop those clients");
+      review->warnings.push_back(
+          input.first + ": the argument '" + input.second + "' is missing from the code. " +
+          (input.first.starts_with("task ")
+               ? "Stored calls wait until it returns, unless they use its default and that is "
+                 "false, zero or empty"
+               : "Calls that omit it may now run without it. If this code does not behave as its "
+                 "default says, stop those clients"));
 }
 
 void check_meanings(const Definition& active, const Definition& code, Review* review) {

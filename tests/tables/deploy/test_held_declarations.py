@@ -218,6 +218,49 @@ class Modules(Case):
         self.assert_continues_the_rollout(1)
         self.assertEqual(self.debtor(), 'ann')
 
+    def test_a_stopped_member_names_the_way_back(self):
+        self.begin(1)
+        self.restart(1, MOVED)
+        advice = self.assert_stops_the_rollout(1, "'creditor' moves")
+        with self.subTest('health'):
+            self.assertRegex(advice, 'restore the old modules, and then touch app.run.*accept')
+        with self.subTest('explain'):
+            self.assertIn('install ACTIVE_FILE', self.cluster.cli('explain').stdout)
+        self.cluster.install(1, 'rules.py', OLD.encode())
+        (self.cluster.folder_of(1) / 'app.run').touch()
+        self.assert_continues_the_rollout(1)
+        self.assertEqual(self.debtor(), 'ann')
+
+    def test_a_rollout_that_begins_with_the_leader(self):
+        self.begin(1, 2, 3)
+        cluster = self.cluster
+        self.accept(self.check_before_rollout())
+        leader = cluster.leader()
+        first, second = sorted({1, 2, 3} - {leader})
+        self.install(leader, MOVED)
+        for node in first, second:
+            self.await_fault(node, 'code_superseded', 'runs no commands or queries')
+        self.assert_continues_the_rollout(first)
+        with self.subTest('status'):
+            self.assertIn(f'no other member may be lost now: only member {leader}',
+                          cluster.must('status').stderr)
+        with self.subTest('list'):
+            listing = self.listing()
+            self.assertIn(f'Deploy the active code on member {first} and member {second}',
+                          listing['next'])
+            self.assertIn('other code has become active', listing['members'][first - 1]['reason'])
+        self.restart(first, MOVED)
+        self.assert_continues_the_rollout(first)
+        self.assertNotIn('may be lost', cluster.must('status').stderr)
+
+    def test_a_refusal_names_the_argument_that_the_code_lacks(self):
+        self.begin(1)
+        newer = {}
+        exec(OLD.replace('def pid(self, ctx: raftcs.Context',
+                         'def pid(self, ctx: raftcs.Context, dry_run: bool = True'), newer)
+        with self.assertRaisesRegex(raftcs.Refused, "no argument 'dry_run'; expected pid"):
+            self.caller.service(newer['Service'], 'app').pid()
+
     def test_a_replaced_file_never_runs_with_new_modules(self):
         self.begin(1)
         self.install(1, OLD.replace('return debtor', 'return creditor'), program('oops('))

@@ -72,6 +72,7 @@ TEST(Review, NamesEachDefaultThatOlderCodeWouldIgnore) {
   const std::string plain = "command f(r: list[{a: int}])";
   for (const auto& [versions, text] : std::vector<std::pair<Lines, std::string>>{
            {{"command f(overwrite: bool = false)", "command f()"}, "'overwrite' is missing"},
+           {{"task f(dry_run: bool = true)", "task f()"}, "Stored calls wait"},
            {{"command f(r: list[{a: int, b: int = 7}])", plain}, "'r.b' is missing"}}) {
     const Lines warnings = review_of_last(versions).warnings;
     ASSERT_EQ(warnings.size(), 1u) << text;

@@ -69,17 +69,26 @@ std::map<uint64_t, const Json*> reachable_voters(const Json& leader) {
 
 // Code that waits for its majority becomes active if the last member with the old code stops.
 // Superseded code does not.
-std::string last_active_code(const std::vector<NodeAnswer>& nodes) {
+bool is_superseded(const Json& code) {
+  return code.value("state", "") == "superseded" &&
+         code.value("running", "") != code.value("active", "");
+}
+
+// Nor does held code. It must not delay --caught-up, because a rollout replaces it by a restart.
+bool is_superseded_or_stopped(const Json& code) {
+  return is_superseded(code) ||
+         (code.value("state", "") == "held" && code.value("running", "").empty());
+}
+
+std::string last_active_code(const std::vector<NodeAnswer>& nodes,
+                             bool (*cannot_serve)(const Json& code)) {
   std::vector<const NodeAnswer*> able;  // to serve all services
   std::set<std::string> forgotten;
   for (const NodeAnswer& node : nodes) {
     if (!node.reachable || field_or<std::string>(node.status, "standing", "") != "voter") continue;
     bool is_able = !field_or(node.status, "witness", false);
     for (const Json& service : node.status.value("services", Json::array())) {
-      const Json code = service.value("code", Json::object());
-      if (code.value("state", "") != "superseded" ||
-          code.value("running", "") == code.value("active", ""))
-        continue;
+      if (!cannot_serve(service.value("code", Json::object()))) continue;
       forgotten.insert(field_or<std::string>(service, "name", ""));
       is_able = false;
     }
@@ -335,10 +344,13 @@ std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes, const Json&
 }
 
 std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leader) {
-  if (!leader.contains("minority_may_fail") || !leader.contains("members")) return {};
+  if (field_or<std::string>(leader, "role", "") != "leader" || !leader.contains("members"))
+    return {};
   const Json& members = leader["members"];
   const auto voters = std::count_if(members.begin(), members.end(), votes);
   const std::string none = "no other member may be lost now: ";
+  const std::string last = last_active_code(nodes, is_superseded_or_stopped);
+  if (!leader.contains("minority_may_fail")) return last.empty() || voters < 2 ? "" : none + last;
   if (!field_or(leader, "minority_may_fail", false))
     return voters < 5 ? none + "recent writes may have only one copy"
                       : "a member is missing or catching up: another loss may stop the cluster";
@@ -350,7 +362,7 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
       return "it is not known whether a member may be lost: " + name + " does not answer here";
     if (health_of(node->status) == Level::critical) return none + name + " is unhealthy";
   }
-  if (const std::string last = last_active_code(nodes); !last.empty()) return none + last;
+  if (!last.empty()) return none + last;
   if (const auto cut = cut_links(nodes, leader); !cut.empty()) return none + cut.front().text;
   return voters < 5 ? "any one may be lost" : "any " + std::to_string(voters / 2) + " may be lost";
 }
@@ -391,7 +403,7 @@ static std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
         return name + "' would have no code after a restart. Correct its file first";
     }
   }
-  return last_active_code(nodes);
+  return last_active_code(nodes, is_superseded);
 }
 
 std::string convergence_obstacle(const std::vector<NodeAnswer>& nodes) {

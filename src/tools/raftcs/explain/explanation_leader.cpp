@@ -132,7 +132,9 @@ Explanation why_no_leader(const Facts& facts) {
       e.answer = say("there is a leader: member ", id, " leads in term ", number(status, "term"),
                      " and serves");
       if (const std::string endurance = endurance_of(facts.nodes, status); !endurance.empty())
-        e.answer += say("; ", voters - 1, " voters keep the data, and ", endurance);
+        e.answer += status.contains("minority_may_fail")
+                        ? say("; ", voters - 1, " voters keep the data, and ", endurance)
+                        : "; " + endurance;
       if (!e.is_well) e.answer = "these servers are not one cluster; " + e.answer;
       add_strangers(e, view);
       if (view.leader->relayed) add_relay_note(e, *view.leader);

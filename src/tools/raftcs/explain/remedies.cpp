@@ -18,6 +18,8 @@ constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
 constexpr const char* kDeploy = "install CORRECTED_FILE PLUGINS_DIRECTORY/  # on every member";
 constexpr const char* kInstallActive =
     "install ACTIVE_FILE PLUGINS_DIRECTORY/  # or deploy this code on every member";
+constexpr const char* kRestoreActive =
+    "install ACTIVE_FILE PLUGINS_DIRECTORY/  # after its modules, if it has any";
 constexpr const char* kAddMemory = "systemctl restart raftcs-server  # with a higher memory limit";
 constexpr std::string_view kOtherDisk = "is known with another disk";
 
@@ -91,6 +93,18 @@ bool is_caused_by_index(const NodeAnswer& node, const NodeFault& fault) {
   return find_index(indexes_of_service(node.status, fault.service), "pending", "failed") != nullptr;
 }
 
+// Null unless it is a table service, whose file need not be a library.
+const char* remedy_for_table_code(const MemberView* member, const std::string& service) {
+  if (member == nullptr || !member->answers()) return nullptr;
+  for (const ordered_json& each : member->asked->status.value("services", ordered_json::array())) {
+    if (each.value("name", "") != service || !each.contains("code")) continue;
+    const std::string state = each["code"].value("state", "");
+    if (state == "held") return kRestoreActive;
+    return state == "refused" ? kDeploy : kInstallActive;
+  }
+  return nullptr;
+}
+
 std::string bare(const std::string& endpoint) {
   return endpoint.starts_with("tcp://") ? endpoint.substr(6) : endpoint;
 }
@@ -154,6 +168,9 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
   if (trouble.code == "calls_delayed" || trouble.code == "worker_killed" ||
       trouble.code == "worker_memory")
     return suggest(explanation, command_at(view, "top " + trouble.service));
+  if (trouble.code == "plugin_unavailable")
+    if (const char* command = remedy_for_table_code(view.find(member), trouble.service))
+      return suggest(explanation, command, "member " + std::to_string(member));
   if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;

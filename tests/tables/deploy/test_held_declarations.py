@@ -213,6 +213,7 @@ class Modules(Case):
 
         os.kill(self.call('pid'), signal.SIGKILL)
         self.assertRaises(raftcs.errors.PluginFailed, self.debtor)
+        cluster.wait('the probe, whose facts can be 200 ms old', lambda: not self.has_started(1))
         self.assert_stops_the_rollout(1, "'creditor' moves")
         self.install(1, OLD)
         self.assert_continues_the_rollout(1)

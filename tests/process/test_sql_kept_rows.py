@@ -203,19 +203,18 @@ class Imports(Case):
 
     def test_a_point_among_decimal_commas(self) -> None:
         db = self.create('create table old(a real, b real)')
-        for table in ('new', 'old'):
-            said = self.cli(db, 'import', '-', table, '--decimal-comma',
-                            text='a;b\n1,5;0.125\n1.234;-0.500\n1.234,5;1234.567\n')
-            self.assertIn('line 2 has 0.125 in column b', said)
-            self.assertEqual(db.execute(f'select * from {table}').fetchall(),
-                             [(1.5, 0.125), (1234, -0.5), (1234.5, 1234.567)])
-            said = self.cli(db, 'import', '-', table, '--decimal-comma', code=2,
-                            text='a;b\n1,5;2.125\n2,5;0.25\n')
-            self.assertIn('line 2: 2.125 in column b is ambiguous', said)
+        mixed = 'a;b\n1,5;2.125\n1.234;0.25\n'
+        said = self.cli(db, 'import', '-', 'new', '--decimal-comma', text=mixed)
+        self.assertIn('column b was kept as text: line 3 has "0.25"', said)
+        self.assertEqual(db.execute('select * from new').fetchall(),
+                         [(1.5, '2.125'), (1234, '0.25')])
+        said = self.cli(db, 'import', '-', 'old', '--decimal-comma', code=2, text=mixed)
+        self.assertIn("line 3: column b: '0.25' has a decimal point despite --decimal-comma", said)
+        self.assertEqual(db.execute('select * from old').fetchall(), [])
 
     def test_formatted_numbers_stay_text_with_a_note(self) -> None:
         said = self.cli(self.create(), 'import', '-', 't', text='a;b\n$1.5;1\xa0234,5\n$2;0,5\n')
-        self.assertEqual(said.count('has a unit or groups of digits'), 2, said)
+        self.assertEqual(said.count('was kept as text: line 2 has'), 2, said)
 
 
 class RowIds(Case):

@@ -228,6 +228,10 @@ class Checker:
                     self.say(name, number, f'{other} has another type named {match[1]}')
 
     # ---- form ---------------------------------------------------------------------------
+    def has_header(self, source):
+        stem = os.path.join(self.root, source.removesuffix('.cpp'))
+        return os.path.isfile(stem + '.hpp') or os.path.isfile(stem + '.h')
+
     def check_form(self, name, text):
         lines = text.splitlines()
         code = name.endswith(COMMENTED) or os.path.basename(name) == 'CMakeLists.txt'
@@ -245,6 +249,8 @@ class Checker:
             self.say(name, len(lines), f'{len(lines)} lines; at most {FILE_MAX}: split it')
         elif len(lines) > FILE_WARN:
             self.warnings.append(f'{name}: {len(lines)} lines, over {FILE_WARN}')
+        if name.endswith('.cpp') and self.has_header(name):
+            return  # the header says what both are for
         first = lines[0] if lines else ''
         if first.startswith('#!'):
             first = lines[1] if len(lines) > 1 else ''
@@ -357,6 +363,7 @@ GOOD_TREE = {
                       'rcs_folder(net DEPS base LINK x)\n',
     'src/raft/good.cpp': HEAD + '#include "base/a.hpp"\nint a;  // try to throw printf( nothing\n',
     'src/base/a.hpp': '// a.hpp: a sample.\n#pragma once\nconst char* a = "throw TO" "DO exit(";\n',
+    'src/base/one.cpp': '#include "base/one.hpp"\n',
     'src/net/in/a.hpp': '// a.hpp: a sample.\n#pragma once\n#include "net/out/b.hpp"\n',
     'src/base/one.hpp': HEAD + 'namespace a {\nstruct One {};\n}  // namespace a\n',
     'docs/page.md': '[there](../src/base/a.hpp) and `[x](y)`\n',
@@ -385,6 +392,7 @@ BAD_FILES = [
     ('src/net/a.cpp', HEAD + 'int a; ' + '// x' * 30 + '\n', 'columns'),
     ('src/net/a.cpp', HEAD + 'int a;\n' * 900, 'lines; at most'),
     ('src/net/a.cpp', '#include <string>\n', 'begins with a sentence'),
+    ('src/raft/good.hpp', '#pragma once\n', 'begins with a sentence'),
     ('src/net/a.cpp', HEAD + 'namespace a {\nclass One {};\n}  // namespace a\n', 'another type'),
     ('src/rsm/a.cpp', HEAD + '// as SQLite does\n', 'must not know SQL'),
     ('docs/bad.md', '# x\n[gone](nowhere.md)\n', 'leads nowhere'),

@@ -18,7 +18,7 @@ ROUNDS_PER_STEP = 5
 DIVERGED = re.compile('diverged|otherwise than')
 SETTINGS = ('snapshot.entries=100', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
             'raft.election_timeout_ms=1000')
-DIVERGENCE_FILES = {  # the samples of unit/server/lanes/divergence_record_test.cpp
+DIVERGENCE_FILES = {  # the samples of unit/server/decoupled/divergence_record_test.cpp
     'differs': '1042 1 77\n crc32c 3075822998\n',
     'votes': 'own 1042 1 77 3 88 1050\nmajority 900 0 66 2\nown 0 0 0 0 0 3429912981\n'}
 TRANSACTIONS = """

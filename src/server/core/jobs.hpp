@@ -131,7 +131,7 @@ struct ApplyMeasure {  // the state of a service, for who wants to drop it
   uint64_t token = 0;
   ServiceNum service;
 };
-struct ApplyFiles {  // state files that come from another member (lanes/files_receiver.hpp)
+struct ApplyFiles {  // state files that come from another member (decoupled/files_receiver.hpp)
   uint64_t round = 0;
   Index at;
   bool begins = false;

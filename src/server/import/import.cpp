@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "plugin/descriptor.hpp"
+#include "server/decoupled/service_home.hpp"
 #include "server/import/import_source.hpp"
-#include "server/lanes/service_home.hpp"
 #include "server/recovery/prefilled_directory.hpp"
 #include "server/services/services.hpp"
 #include "state_files/directory_sealer.hpp"

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "server/core/state_files.hpp"
-#include "server/lanes/files_sender.hpp"
+#include "server/decoupled/files_sender.hpp"
 
 namespace raftcs::server {
 

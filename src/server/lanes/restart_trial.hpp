@@ -6,7 +6,7 @@
 // Threads: the thread that tries out new decoupled services.
 #pragma once
 
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/service_home.hpp"
 
 namespace raftcs::server {
 

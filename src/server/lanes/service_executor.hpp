@@ -19,8 +19,8 @@
 #include "server/core/bounds.hpp"
 #include "server/core/digest_schedule.hpp"
 #include "server/core/service_jobs.hpp"
-#include "server/lanes/files_receiver.hpp"
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/files_receiver.hpp"
+#include "server/decoupled/service_home.hpp"
 
 namespace raftcs::server {
 

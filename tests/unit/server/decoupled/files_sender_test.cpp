@@ -1,9 +1,9 @@
 // files_sender_test.cpp: reading state files for other members.
-#include "server/lanes/files_sender.hpp"
+#include "server/decoupled/files_sender.hpp"
 
 #include <gtest/gtest.h>
 
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/service_home.hpp"
 #include "state_files/copy.hpp"
 #include "support/sim_disk.hpp"
 

@@ -1,5 +1,5 @@
 // The stored record of a replica's divergence, on a disk that fails.
-#include "server/lanes/divergence_record.hpp"
+#include "server/decoupled/divergence_record.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // files_receiver_test.cpp: writing state files that come from another member.
-#include "server/lanes/files_receiver.hpp"
+#include "server/decoupled/files_receiver.hpp"
 
 #include <gtest/gtest.h>
 
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/service_home.hpp"
 #include "state_files/copy.hpp"
 #include "support/sim_disk.hpp"
 

@@ -1,5 +1,5 @@
 // service_home.cpp: see service_home.hpp.
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/service_home.hpp"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 // divergence_record.cpp: see divergence_record.hpp. The formats are in
 // docs/internals/storage-format.md.
-#include "server/lanes/divergence_record.hpp"
+#include "server/decoupled/divergence_record.hpp"
 
 #include <sstream>
 

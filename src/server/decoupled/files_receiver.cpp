@@ -1,5 +1,5 @@
 // files_receiver.cpp: see files_receiver.hpp.
-#include "server/lanes/files_receiver.hpp"
+#include "server/decoupled/files_receiver.hpp"
 
 #include <utility>
 

@@ -1,11 +1,11 @@
 // files_sender.cpp: see files_sender.hpp.
-#include "server/lanes/files_sender.hpp"
+#include "server/decoupled/files_sender.hpp"
 
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
 
-#include "server/lanes/service_home.hpp"
+#include "server/decoupled/service_home.hpp"
 #include "state_files/directory_root.hpp"
 
 namespace raftcs::server {

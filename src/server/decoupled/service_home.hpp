@@ -18,7 +18,7 @@
 #include "server/core/current_call.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
-#include "server/lanes/divergence_record.hpp"
+#include "server/decoupled/divergence_record.hpp"
 #include "state_files/home.hpp"
 
 namespace raftcs::server {

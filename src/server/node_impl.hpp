@@ -20,6 +20,8 @@
 #include "server/node.hpp"
 #include "server/reads/reads.hpp"
 #include "server/relay/relays.hpp"
+#include "server/scrubbing/directory_checks.hpp"
+#include "server/scrubbing/files_scrubbing.hpp"
 #include "server/sending.hpp"
 #include "server/services/service_manager.hpp"
 #include "server/services/unused_settings.hpp"
@@ -27,8 +29,6 @@
 #include "server/upkeep/apply_feed.hpp"
 #include "server/upkeep/checkpoints.hpp"
 #include "server/upkeep/code_changes.hpp"
-#include "server/upkeep/directory_checks.hpp"
-#include "server/upkeep/files_scrubbing.hpp"
 #include "server/upkeep/log_retention.hpp"
 #include "server/upkeep/upkeep.hpp"
 

@@ -352,7 +352,7 @@ struct FilesScrub {  // state files are read again, from a page on
   uint64_t bytes = 0;  // at most
   uint64_t manifest = 0;  // files::CheckpointId
   std::string name{};     // of `file` in a directory, whose next checkpoint has other files
-  bool is_check = false;  // for upkeep/directory_checks.hpp
+  bool is_check = false;  // for scrubbing/directory_checks.hpp
 };
 struct FilesSweep {  // of services that are not there any more; also closes all state files
   std::set<ServiceNum> there;

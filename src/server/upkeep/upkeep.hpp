@@ -3,11 +3,11 @@
 
 #include "server/members/members.hpp"
 #include "server/memory/memory_watch.hpp"
+#include "server/scrubbing/scrubbing.hpp"
 #include "server/upkeep/backups.hpp"
 #include "server/upkeep/comparison.hpp"
 #include "server/upkeep/disk_space.hpp"
 #include "server/upkeep/reseeding.hpp"
-#include "server/upkeep/scrubbing.hpp"
 #include "server/upkeep/snapshot_throttle.hpp"
 #include "server/upkeep/snapshots.hpp"
 #include "server/upkeep/stall_detector.hpp"

@@ -1,5 +1,5 @@
 // files_scrubbing.cpp: see files_scrubbing.hpp.
-#include "server/upkeep/files_scrubbing.hpp"
+#include "server/scrubbing/files_scrubbing.hpp"
 
 #include <algorithm>
 #include <utility>

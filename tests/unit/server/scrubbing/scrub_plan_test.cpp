@@ -1,5 +1,5 @@
 // What is read again when, and what follows from a finding.
-#include "server/upkeep/scrub_plan.hpp"
+#include "server/scrubbing/scrub_plan.hpp"
 
 #include <gtest/gtest.h>
 

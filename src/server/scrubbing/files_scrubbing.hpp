@@ -11,7 +11,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/decoupled/replicas.hpp"
-#include "server/upkeep/scrubbing.hpp"
+#include "server/scrubbing/scrubbing.hpp"
 
 namespace raftcs::server {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
-#include "server/upkeep/scrub_plan.hpp"
+#include "server/scrubbing/scrub_plan.hpp"
 
 namespace raftcs::server {
 

@@ -11,7 +11,7 @@
 // When, and what follows from a finding, is decided in scrub_plan.cpp. Consensus is not touched:
 // what the node has promised is in its memory, and goes to another place of the disk. Only a
 // restart before that is done finds the damage, and is dealt with as any (damage.hpp).
-#include "server/upkeep/scrubbing.hpp"
+#include "server/scrubbing/scrubbing.hpp"
 
 #include <nlohmann/json.hpp>
 

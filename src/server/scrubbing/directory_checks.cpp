@@ -1,5 +1,5 @@
 // directory_checks.cpp: see directory_checks.hpp.
-#include "server/upkeep/directory_checks.hpp"
+#include "server/scrubbing/directory_checks.hpp"
 
 #include <algorithm>
 #include <set>

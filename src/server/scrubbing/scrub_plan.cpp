@@ -1,5 +1,5 @@
 // scrub_plan.cpp: see scrub_plan.hpp.
-#include "server/upkeep/scrub_plan.hpp"
+#include "server/scrubbing/scrub_plan.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -3,7 +3,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"
-#include "server/recovery/archive.hpp"
+#include "server/backup/archive.hpp"
 #include "storage/archive_format.hpp"
 
 using raftcs::capi::fail;

@@ -7,7 +7,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"
-#include "server/recovery/files_check.hpp"
+#include "server/backup/files_check.hpp"
 #include "sys/file_system.hpp"
 
 using raftcs::Status;

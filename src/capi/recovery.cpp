@@ -1,5 +1,5 @@
 // recovery.cpp: a new cluster from a survivor, behind the C line.
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 
 #include "capi/checked_files.hpp"
 #include "capi/error.hpp"

@@ -1,5 +1,5 @@
 // identity_file.hpp: who the directory belongs to; written once (RC-07, MB-08), and again only
-// when an operator makes a new cluster of a survivor (server/recovery/recovery.hpp).
+// when an operator makes a new cluster of a survivor (server/backup/recovery.hpp).
 //
 // The identity is what makes a directory a node's: it is published only after the first
 // log segment is durable, so identity without log means that the log was lost (RC-01).

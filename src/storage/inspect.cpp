@@ -202,7 +202,7 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
     } else if (name == kDamagedName) {
       findings.push_back({false, name, 0, "corrupt data that was set aside"});
     } else if (name.starts_with("files-")) {
-      continue;  // of services: server/recovery/files_check.hpp
+      continue;  // of services: server/backup/files_check.hpp
     } else if (std::find(std::begin(kLasting), std::end(kLasting), name) == std::end(kLasting)) {
       findings.push_back({false, name, 0, "temporary or unknown file"});
     }

@@ -5,8 +5,8 @@
 // files fetches new ones from its peers, so no client would notice. Instead, a copy of the disk
 // loses power before each sync, and must keep all that its last snapshot references (PS-15, PS-16,
 // SN-13, OD-03).
+#include "server/backup/files_check.hpp"
 #include "server/core/state_files.hpp"
-#include "server/recovery/files_check.hpp"
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {

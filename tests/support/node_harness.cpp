@@ -7,7 +7,7 @@
 #include <cstring>
 
 #include "plugin/library.hpp"
-#include "server/recovery/index_jump.hpp"
+#include "server/backup/index_jump.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::test {

@@ -323,7 +323,7 @@ struct MarkDivergence {
   std::optional<storage::Divergence> divergence;  // none: remove the marker
 };
 struct UnmarkStaleFeeds {};  // storage/stale_feeds_mark.hpp
-struct BackupRead {  // for a client (upkeep/backups.hpp)
+struct BackupRead {  // for a client (backup/backups.hpp)
   uint64_t token = 0;
   ServiceNum service;  // of its files alone, as they were at `index`; 0 bytes: which they are
   Index index;         // of the snapshot; 0: the newest is opened, and only its head is told

@@ -2,7 +2,7 @@
 //
 // The file holds a behaviour version and the plugin's version: "4 1.3.0 (engine Lua 5.4.6)". An
 // empty file means that a restore has released the service from its old version
-// (recovery/index_jump.cpp).
+// (backup/index_jump.cpp).
 #pragma once
 
 #include <map>

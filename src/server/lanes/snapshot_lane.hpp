@@ -4,8 +4,8 @@
 
 #include <functional>
 
+#include "server/backup/backup_sender.hpp"
 #include "server/core/jobs.hpp"
-#include "server/lanes/backup_sender.hpp"
 
 namespace raftcs::server {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "raft/membership.hpp"
-#include "server/recovery/restore.hpp"
+#include "server/backup/restore.hpp"
 #include "server/start/damage.hpp"
 #include "state_files/paths.hpp"
 #include "storage/healing.hpp"

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "raft/membership.hpp"
-#include "server/recovery/index_jump.hpp"
+#include "server/backup/index_jump.hpp"
 #include "server/start/bootstrap.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"

@@ -7,7 +7,7 @@
 //
 // A log that has lost its end, and is good as far as it goes, is the exception: a node that has
 // never had other members starts with it once the operator has accepted that very loss. Its log
-// index then jumps (recovery/index_jump.hpp), and it reports the loss as long as it runs.
+// index then jumps (backup/index_jump.hpp), and it reports the loss as long as it runs.
 #pragma once
 
 #include <string>

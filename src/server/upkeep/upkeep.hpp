@@ -1,10 +1,10 @@
 // upkeep.hpp: the components that maintain a node's state and disk, and report faults.
 #pragma once
 
+#include "server/backup/backups.hpp"
 #include "server/members/members.hpp"
 #include "server/memory/memory_watch.hpp"
 #include "server/scrubbing/scrubbing.hpp"
-#include "server/upkeep/backups.hpp"
 #include "server/upkeep/comparison.hpp"
 #include "server/upkeep/disk_space.hpp"
 #include "server/upkeep/reseeding.hpp"

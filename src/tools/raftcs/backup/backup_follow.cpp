@@ -1,4 +1,4 @@
-// backup_follow.cpp: see backup_follow.hpp; server/recovery/archive.hpp reads what this writes.
+// backup_follow.cpp: see backup_follow.hpp; server/backup/archive.hpp reads what this writes.
 //
 // Each run appends to its own files and never changes existing ones. Log archiving continues during
 // a backup, which can be slow. A new backup is due when the log since the last one reaches that

@@ -1,7 +1,7 @@
 // The state files of a decoupled service match the log on a member that restarted, was down, has
 // corrupt or missing files, or is new.
+#include "server/backup/files_check.hpp"
 #include "server/monitor/prometheus.hpp"
-#include "server/recovery/files_check.hpp"
 #include "tests/unit/server/state_files_fixture.hpp"
 #include "wire/files_codec.hpp"
 

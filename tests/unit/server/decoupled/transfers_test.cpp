@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <string>
 
+#include "server/backup/files_check.hpp"
 #include "server/lanes/snapshot_lane.hpp"
-#include "server/recovery/files_check.hpp"
 #include "tests/unit/server/backup_files.hpp"
 #include "tests/unit/server/state_files_fixture.hpp"
 

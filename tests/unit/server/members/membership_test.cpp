@@ -1,5 +1,5 @@
 // Changes of members on whole nodes: their outcomes, joining, recovery by a survivor.
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {

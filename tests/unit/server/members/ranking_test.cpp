@@ -1,7 +1,7 @@
 // ranking_test.cpp: every way of choosing a leader follows the priorities, which survive changes.
 #include <gtest/gtest.h>
 
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {

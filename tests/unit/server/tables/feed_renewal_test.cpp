@@ -1,7 +1,7 @@
 // feed_renewal_test.cpp: a node that has lost transactions serves no change feed under its old id.
 #include <gtest/gtest.h>
 
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 #include "server/start/bootstrap.hpp"
 #include "storage/record.hpp"
 #include "support/accept_loss.hpp"

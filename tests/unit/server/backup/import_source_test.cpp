@@ -1,5 +1,5 @@
 // import_source_test.cpp: an import copies exactly the database that it has examined.
-#include "server/import/import_source.hpp"
+#include "server/backup/import_source.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 // files_check.cpp: see files_check.hpp.
-#include "server/recovery/files_check.hpp"
+#include "server/backup/files_check.hpp"
 
 #include <algorithm>
 #include <optional>

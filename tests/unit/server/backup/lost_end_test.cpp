@@ -1,7 +1,7 @@
 // lost_end_test.cpp: a single node that has accepted a loss reuses no log index.
 #include <gtest/gtest.h>
 
-#include "server/recovery/index_jump.hpp"
+#include "server/backup/index_jump.hpp"
 #include "storage/record.hpp"
 #include "support/accept_loss.hpp"
 

@@ -1,5 +1,5 @@
 // Archives: backups and the log restore any point in time. Gaps and corruption are reported.
-#include "server/recovery/archive.hpp"
+#include "server/backup/archive.hpp"
 
 #include <gtest/gtest.h>
 

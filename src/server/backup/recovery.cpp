@@ -1,13 +1,13 @@
 // recovery.cpp: looking at the survivor, and the two writes.
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 
 #include <algorithm>
 
 #include "raft/membership.hpp"
 #include "rsm/ops.hpp"
 #include "rsm/snapshot.hpp"
+#include "server/backup/index_jump.hpp"
 #include "server/core/admin_json.hpp"
-#include "server/recovery/index_jump.hpp"
 #include "storage/divergence_mark.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"

@@ -11,7 +11,7 @@
 //
 // While a client reads the log, compaction retains its unread entries, up to a limit.
 //
-// The snapshot thread builds the replies for snapshots and files (lanes/backup_sender.hpp); the
+// The snapshot thread builds the replies for snapshots and files (backup/backup_sender.hpp); the
 // core only forwards them.
 //
 // Threads: none.

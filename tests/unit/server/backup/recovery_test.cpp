@@ -1,6 +1,6 @@
 // A survivor that is forced to be a new cluster: what was under way in its directory before, and
 // what a crash in between leaves. The whole of it on nodes is in membership_test.cpp.
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 
 #include <gtest/gtest.h>
 

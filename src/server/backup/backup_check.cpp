@@ -1,5 +1,5 @@
 // backup_check.cpp: see backup_check.hpp.
-#include "server/recovery/backup_check.hpp"
+#include "server/backup/backup_check.hpp"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // backup_sender.cpp: see backup_sender.hpp.
-#include "server/lanes/backup_sender.hpp"
+#include "server/backup/backup_sender.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // State files in backups, and in a cluster that starts from the data of one member.
-#include "server/recovery/backup_check.hpp"
-#include "server/recovery/recovery.hpp"
+#include "server/backup/backup_check.hpp"
+#include "server/backup/recovery.hpp"
 #include "tests/unit/server/backup_files.hpp"
 #include "tests/unit/server/state_files_fixture.hpp"
 

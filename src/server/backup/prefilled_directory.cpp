@@ -1,5 +1,5 @@
 // prefilled_directory.cpp: see prefilled_directory.hpp.
-#include "server/recovery/prefilled_directory.hpp"
+#include "server/backup/prefilled_directory.hpp"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // import.cpp: see import.hpp.
-#include "server/import/import.hpp"
+#include "server/backup/import.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "plugin/descriptor.hpp"
+#include "server/backup/import_source.hpp"
+#include "server/backup/prefilled_directory.hpp"
 #include "server/decoupled/service_home.hpp"
-#include "server/import/import_source.hpp"
-#include "server/recovery/prefilled_directory.hpp"
 #include "server/services/services.hpp"
 #include "state_files/directory_sealer.hpp"
 #include "storage/identity_file.hpp"

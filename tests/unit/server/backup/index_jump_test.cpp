@@ -1,12 +1,12 @@
 // The index jump: a cluster that starts from old data continues above all indexes ever issued,
 // whatever interrupts its first start.
-#include "server/recovery/index_jump.hpp"
+#include "server/backup/index_jump.hpp"
 
 #include <gtest/gtest.h>
 
 #include "raft/membership.hpp"
 #include "rsm/ops.hpp"
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::server::TEST_FILE {

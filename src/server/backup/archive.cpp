@@ -1,5 +1,5 @@
 // archive.cpp: see archive.hpp.
-#include "server/recovery/archive.hpp"
+#include "server/backup/archive.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "config/moment.hpp"
-#include "server/recovery/backup_check.hpp"
+#include "server/backup/backup_check.hpp"
 
 namespace raftcs::server {
 

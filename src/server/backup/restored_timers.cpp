@@ -1,5 +1,5 @@
 // restored_timers.cpp: see restored_timers.hpp.
-#include "server/recovery/restored_timers.hpp"
+#include "server/backup/restored_timers.hpp"
 
 #include <algorithm>
 

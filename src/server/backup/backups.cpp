@@ -1,5 +1,5 @@
 // backups.cpp: see backups.hpp.
-#include "server/upkeep/backups.hpp"
+#include "server/backup/backups.hpp"
 
 #include <algorithm>
 #include <utility>

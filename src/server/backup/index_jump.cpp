@@ -1,5 +1,5 @@
 // index_jump.cpp: see index_jump.hpp.
-#include "server/recovery/index_jump.hpp"
+#include "server/backup/index_jump.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -8,11 +8,11 @@
 #include "base/byte_io.hpp"
 #include "base/crc32c.hpp"
 #include "rsm/ops.hpp"
+#include "server/backup/probe_types.hpp"
+#include "server/backup/recovery.hpp"
+#include "server/backup/restored_timers.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/library_record.hpp"
-#include "server/recovery/probe_types.hpp"
-#include "server/recovery/recovery.hpp"
-#include "server/recovery/restored_timers.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 #include "storage/stale_feeds_mark.hpp"

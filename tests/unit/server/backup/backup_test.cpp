@@ -5,8 +5,8 @@
 #include <regex>
 
 #include "raft/membership.hpp"
-#include "server/recovery/backup_check.hpp"
-#include "server/recovery/restore.hpp"
+#include "server/backup/backup_check.hpp"
+#include "server/backup/restore.hpp"
 #include "tests/unit/server/backup_files.hpp"
 
 namespace raftcs::server::TEST_FILE {

@@ -1,16 +1,16 @@
 // restore.cpp: see restore.hpp.
-#include "server/recovery/restore.hpp"
+#include "server/backup/restore.hpp"
 
 #include <algorithm>
 #include <optional>
 
 #include "raft/membership.hpp"
+#include "server/backup/archive.hpp"
+#include "server/backup/index_jump.hpp"
+#include "server/backup/prefilled_directory.hpp"
+#include "server/backup/recovery.hpp"
 #include "server/core/library_record.hpp"
 #include "server/core/open_access.hpp"
-#include "server/recovery/archive.hpp"
-#include "server/recovery/index_jump.hpp"
-#include "server/recovery/prefilled_directory.hpp"
-#include "server/recovery/recovery.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 #include "storage/secured_mark.hpp"

@@ -1,5 +1,5 @@
 // import_source.cpp: see import_source.hpp.
-#include "server/import/import_source.hpp"
+#include "server/backup/import_source.hpp"
 
 #include <algorithm>
 #include <vector>

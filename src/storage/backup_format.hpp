@@ -24,7 +24,7 @@ struct BackedUpLibrary {  // server/core/library_record.hpp
   std::string plugin_version;
 };
 struct BackedUpFiles {
-  Bytes list;  // the files of each service (server/recovery/backup_files.hpp); empty: none
+  Bytes list;  // the files of each service (server/core/state_files.hpp); empty: none
   uint64_t bytes = 0;
   std::vector<BackedUpLibrary> libraries{};
 };

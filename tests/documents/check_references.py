@@ -26,7 +26,7 @@ APART = re.compile(r'^tests/released/[0-9a-f]{7}/|\.(hex|xz|dict)$|/corpus/'
                    r'|^tests/(documents/check_references|tidy/tidy)\.py$')
 
 SOURCE_PAGES = re.compile(r'^(CONTRIBUTING|docs/internals/(architecture|storage-format|glossary)'
-                          r'|docs/decisions/.*|src/.*/README)\.md$')
+                          r'|docs/internals/node|docs/decisions/.*|src/.*/README)\.md$')
 
 BEFORE = r'(?<![A-Za-z0-9_/-])'
 RULE = re.compile(BEFORE + r'(EL|LR|CM|PS|SN|MB|LT|RD|SE|TR|RC)((?:[-_]\d\d(?!\d))+)')

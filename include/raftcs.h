@@ -325,7 +325,7 @@ typedef struct raftcs_call_options {
  * meanwhile are concurrent, and may take effect first. raftcs_client_submit_wait implies it. */
 #define RAFTCS_CALL_BLOCKING 2u
 /* For a watch: also deliver an equal result, after a write to what the query has read. It may then
- * repeat a result without a write too. Servers before release 0.7 answer UNSUPPORTED. */
+ * repeat a result without a write too. */
 #define RAFTCS_CALL_REPEAT 4u
 
 /* Checks the settings (client.endpoints is needed) and makes the object; connects nothing. `tag`

@@ -327,12 +327,6 @@ void Queries::session_closed(Session& s, Mono now) {
 
 bool Queries::continues_watch(Session& s, uint32_t slot, wire::QueryResponse& m, Mono now) {
   PendingCall& c = calls_.at(slot);
-  if (c.watch->repeats() && !m.repeats && m.digest != 0) {
-    m.status = RAFTCS_ERR_UNSUPPORTED;
-    m.app_code = 0;
-    m.digest = 0;
-    m.result = Bytes::copy("a watch that repeats equal results needs servers of release 0.7");
-  }
   if (c.watch->has_result(m)) {
     c.deadline = c.watch->confirmed(now);
     c.query.backoff_ns = 0;
@@ -342,8 +336,7 @@ bool Queries::continues_watch(Session& s, uint32_t slot, wire::QueryResponse& m,
   if (m.digest == 0 && m.status == RAFTCS_OK) {  // it was answered as an ordinary query
     m.status = RAFTCS_ERR_UNSUPPORTED;
     m.app_code = 0;
-    m.result = Bytes::copy(
-        "only the queries of a table service can be watched, on servers after release 0.5");
+    m.result = Bytes::copy("only the queries of a table service can be watched");
   }
   if (m.digest == 0) c.watch->refused(now);
   return false;

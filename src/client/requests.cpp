@@ -21,21 +21,10 @@ bool is_retriable(const wire::RequestError& m) {
          (m.status == RAFTCS_ERR_RESOURCE_LIMIT && m.retry_after_ms != wire::kNeverAgain);
 }
 
-constexpr const char* kNoNamesText =
-    "the server's release does not support idempotency keys; upgrade the servers, then: raftcs "
-    "level raise";
-
 constexpr const char* kAmbiguousText =
     "this command equals one in the resumed session's token, but follows new commands, so it may "
     "be a retry or a new command. It was not sent, and the token's command may have run. If it is "
     "new, submit it again. Resubmit a token's commands before any other";
-
-// A server without idempotency keys takes the key for part of the service name, and then does not
-// quote that invalid name. Newer servers quote the name of the service.
-bool is_of_old_server(const wire::RequestError& m, const Command& c) {
-  return c.service.find(wire::kNameMark) != std::string::npos &&
-         m.text.find("has this name") != std::string::npos;
-}
 
 const char* lost_session_text(const Session& s) {
   if (s.lost_status == RAFTCS_ERR_SESSION_EXPIRED)
@@ -200,10 +189,7 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     out_.arm(s);
     return;
   }
-  const bool is_unaware = m.status == RAFTCS_ERR_NOT_FOUND && is_of_old_server(m, *c);
-  Event& e =
-      fail_command(s, c->op_id, c->tag, kNone, id, is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status,
-                   is_unaware ? kNoNamesText : m.text);
+  Event& e = fail_command(s, c->op_id, c->tag, kNone, id, m.status, m.text);
   if (m.status == RAFTCS_ERR_MISUSE && c->service.find(wire::kNameMark) != std::string::npos)
     e.text = wire::kKeyMismatchText;
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)

@@ -19,7 +19,6 @@ class Watch {
   // `number` differs among the watches of a session. An answer may be late by `patience_ns`.
   Watch(uint64_t number, DurationNs patience_ns, bool repeats = false)
       : number_(number), patience_ns_(patience_ns), repeats_(repeats) {}
-  bool repeats() const { return repeats_; }
   uint64_t number() const { return number_; }
   Watch unstarted() const { return {number_, patience_ns_}; }
 

@@ -170,12 +170,10 @@ TEST(ClientRules, ANameThatServersDoNotTakeEndsItsCommand) {
   const auto refusal = [&](uint64_t id, raftcs_status_t status, uint64_t retry, const char* text) {
     return wire::RequestError{w.ch, RequestId(id), status, retry, text};
   };
-  const char* unaware = "no service has this name; there are: kv";  // as releases without names say
-  EXPECT_EQ(end(1, named.c_str(), refusal(1, RAFTCS_ERR_NOT_FOUND, 0, unaware)),
-            RAFTCS_ERR_UNSUPPORTED);
-  EXPECT_EQ(end(2, "k\x80v", refusal(2, RAFTCS_ERR_NOT_FOUND, 0, unaware)), RAFTCS_ERR_NOT_FOUND);
-  EXPECT_EQ(end(3, named.c_str(),
-                refusal(3, RAFTCS_ERR_RESOURCE_LIMIT, wire::kNeverAgain, "too many names")),
+  EXPECT_EQ(end(1, named.c_str(), refusal(1, RAFTCS_ERR_NOT_FOUND, 0, "no service has this name")),
+            RAFTCS_ERR_NOT_FOUND);
+  EXPECT_EQ(end(2, named.c_str(),
+                refusal(2, RAFTCS_ERR_RESOURCE_LIMIT, wire::kNeverAgain, "too many names")),
             RAFTCS_ERR_RESOURCE_LIMIT);
 }
 

@@ -68,13 +68,10 @@ void Cluster::wait_for_events() {
 
 void Cluster::ask(std::string service, Message message, std::string name, Done done,
                   Clock::time_point deadline, Lease session) {
-  const auto queue = message.is_query ? queues_.end() : queues_.find(service);
-  const auto request = std::make_shared<Request>(
-      Request{std::move(service), std::move(message), std::move(name), std::move(done),
-              std::min(deadline, Clock::now() + timeout_), std::move(session)});
-  if (queue == queues_.end() || !queue->second.needs_window) return send(request);
-  queue->second.waiting.push_back(request);
-  send_waiting(queue->second);
+  send(std::make_shared<Request>(Request{std::move(service), std::move(message), std::move(name),
+                                         std::move(done),
+                                         std::min(deadline, Clock::now() + timeout_),
+                                         std::move(session)}));
 }
 
 std::variant<Cluster::Lease, Answer> Cluster::lease_session(const Grant* token,
@@ -113,18 +110,12 @@ void Cluster::close_sessions(std::vector<Lease> sessions) {
   closing_ = std::move(sessions);
 }
 
-void Cluster::isolate(const std::string& service, bool sheds_late_calls) {
-  if (const auto known = queues_.find(service); known != queues_.end()) {
-    known->second.needs_window = !sheds_late_calls;
-    return;
-  }
-  if (queues_.size() >= kIsolatedServicesMax) return;
+void Cluster::isolate(const std::string& service) {
+  if (service_clients_.contains(service) || service_clients_.size() >= kIsolatedServicesMax) return;
   try {
-    ServiceQueue queue{.client = raftcs::Client(config_, pump_),
-                       .window = CommandWindow(timeout_ / 10),
-                       .needs_window = !sheds_late_calls};
-    queue.client.open();
-    queues_.emplace(service, std::move(queue));
+    raftcs::Client client(config_, pump_);
+    client.open();
+    service_clients_.emplace(service, std::move(client));
   } catch (const raftcs::Error& error) {
     // Its next command tries again.
     if (std::exchange(isolation_failure_, error.what()) != error.what())
@@ -132,30 +123,6 @@ void Cluster::isolate(const std::string& service, bool sheds_late_calls) {
                    "raftcs-gateway: cannot open a session for service '%s', so its commands can "
                    "delay those of other services: %s\n",
                    service.c_str(), error.what());
-  }
-}
-
-// The commands in flight end before the deadline of any that waits, so this needs no timer.
-void Cluster::send_waiting(ServiceQueue& queue) {
-  while (!queue.waiting.empty()) {
-    const RequestPointer request = queue.waiting.front();
-    const Clock::time_point now = Clock::now();
-    const bool is_late = request->deadline - now < timeout_ / 3;
-    if (!is_late && !queue.window.has_room()) return;
-    queue.waiting.pop_front();
-    if (is_late) {
-      request->done({.status = RAFTCS_ERR_BUSY,
-                     .outcome = raftcs::Outcome::kNotApplied,
-                     .text = "the service is too slow or too busy to run the command in time"});
-      continue;
-    }
-    queue.window.sent();
-    request->done = [this, &queue, now, respond = std::move(request->done)](const Reply& reply) {
-      queue.window.ended(Clock::now() - now);
-      respond(reply);
-      send_waiting(queue);
-    };
-    send(request);
   }
 }
 
@@ -171,10 +138,12 @@ void Cluster::send(const RequestPointer& request) {
     options.name = request->name;
     options.same = message.same;
   }
-  const auto queue = message.is_query ? queues_.end() : queues_.find(request->service);
-  raftcs::Client& client = request->session         ? request->session->client
-                           : queue != queues_.end() ? queue->second.client
-                                                    : clients_[next_client_++ % clients_.size()];
+  const auto own =
+      message.is_query ? service_clients_.end() : service_clients_.find(request->service);
+  raftcs::Client& client = request->session ? request->session->client
+                           : own != service_clients_.end()
+                               ? own->second
+                               : clients_[next_client_++ % clients_.size()];
   const auto done = [this, request](const raftcs::Event& event) {
     ended(request, reply_of(event));
   };

@@ -9,7 +9,6 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,7 +17,6 @@
 #include <variant>
 #include <vector>
 
-#include "raftcs-gateway/command_window.hpp"
 #include "raftcs-gateway/kv_requests.hpp"
 #include "raftcs-gateway/outcome.hpp"
 #include "raftcs-gateway/token_sessions.hpp"
@@ -52,9 +50,8 @@ class Cluster {
   std::variant<Lease, Answer> lease_session(const Grant* token, const std::string& service);
 
   // Gives the commands of this service a session of their own. In a shared one, commands
-  // for other services would wait behind them. Unless the service sheds late calls itself, the
-  // gateway does.
-  void isolate(const std::string& service, bool sheds_late_calls);
+  // for other services would wait behind them.
+  void isolate(const std::string& service);
 
   // Opens its session at the first use. Throws raftcs::Error.
   WatchClient& watch_client() {
@@ -69,7 +66,7 @@ class Cluster {
     close_sessions(token_sessions_.take_all());
     closing_.clear();
     clients_.clear();
-    queues_.clear();
+    service_clients_.clear();
     watch_client_.reset();
   }
 
@@ -88,14 +85,7 @@ class Cluster {
     Lease session;
   };
   using RequestPointer = std::shared_ptr<Request>;
-  struct ServiceQueue {
-    raftcs::Client client;
-    CommandWindow window;
-    bool needs_window = true;
-    std::deque<RequestPointer> waiting{};
-  };
 
-  void send_waiting(ServiceQueue& queue);
   void send(const RequestPointer& request);
   void ended(const RequestPointer& request, const Reply& reply);
   void wait_for_events();
@@ -107,7 +97,7 @@ class Cluster {
   const std::chrono::milliseconds timeout_;
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
-  std::map<std::string, ServiceQueue> queues_;
+  std::map<std::string, raftcs::Client> service_clients_;  // see isolate()
   std::string isolation_failure_;  // as last logged
   std::optional<WatchClient> watch_client_;
   TokenSessions<raftcs::Client> token_sessions_;

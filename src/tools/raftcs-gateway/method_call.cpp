@@ -191,9 +191,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
       session = cluster_.lease_session(request_.grant.get(), request_.route.service);
     if (auto* refused = std::get_if<Answer>(&session)) return done_(std::move(*refused));
     Message message{.payload = std::move(payload), .is_query = method_->is_query};
-    if (!method_->is_query)
-      cluster_.isolate(request_.route.service,
-                       !is_table_service() || description_->document.contains("sheds_late_calls"));
+    if (!method_->is_query) cluster_.isolate(request_.route.service);
     repetition_ = repetition_of(message, request_.command_name);
     send(std::move(message), next, std::get<Cluster::Lease>(std::move(session)));
   }

@@ -51,17 +51,12 @@ class SettingsTest(unittest.TestCase):
         self.assert_needs_token(*self.config('host = [\n"a",\n"b",\n] # names\ntokens = "FILE"'),
                                 host='b')
 
-    def test_ini_syntax_of_earlier_releases_is_still_read(self) -> None:
-        for text in ('; it\'s INI\nhost = a\nhost = b\ntokens = FILE\n',
-                     '[default]\nhost = "b"\ntokens = "FILE"'):
-            with self.subTest(text):
-                self.assert_needs_token(*self.config(text), host='b')
-
     def test_mistakes_prevent_the_start(self) -> None:
         for text, reason in (('token = "FILE"', "gateway.toml: unknown setting 'token'"),
-                             ('token = FILE', "unknown setting 'token'"),
+                             ('tokens = FILE', 'strings in quotes'),
+                             ('[default]\ntokens = "FILE"', "unknown setting 'default.tokens'"),
                              ('Tokens = "FILE"', "unknown setting 'Tokens'"),
-                             ('tokens: "FILE"', "unknown setting 'tokens:"),
+                             ('tokens: "FILE"', 'line 1'),
                              ('[server]\ntokens = "FILE"', "unknown setting 'server.tokens'"),
                              ('host = ["a"\ntokens = "FILE"', 'line 2'),
                              ('host = ["a"],\ntokens = "FILE"', 'line 1'),
@@ -70,7 +65,7 @@ class SettingsTest(unittest.TestCase):
                              ('tokens = "FILE"\n[gateway]\ntokens = "b"', 'set twice'),
                              ('tokens = {}', 'must be a string'),
                              ('tokens = []', 'empty'), ('tokens = ""', 'empty'),
-                             ('tokens =', 'empty')):
+                             ('tokens =', 'line 1')):
             with self.subTest(text):
                 self.assert_does_not_start(reason, *self.config(text))
         self.assert_does_not_start('UTF-8', *self.config('tokens = "FILE"', 'utf-16'))

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
-#include <sstream>
 
 #include "raftcs_detail/byte_order_mark.hpp"
 
@@ -45,24 +44,6 @@ void flatten_table(const toml::table& table, const std::string& prefix,
   }
 }
 
-// Earlier releases also read INI syntax, such as unquoted values. That is safe as long as no
-// setting can hide inside another value or a comment.
-bool has_one_setting_per_line(const std::string& text) {
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    if (line.ends_with('\r')) line.pop_back();
-    if (line.find('\r') != std::string::npos) return false;
-    const size_t first = line.find_first_not_of(" \t");
-    if (first == std::string::npos || line[first] == ';') continue;
-    line = line.substr(0, line.find('#'));
-    const auto count = [&line](char c) { return std::count(line.begin(), line.end(), c); };
-    if (count('=') > (line.find('[') == first ? 0 : 1)) return false;
-    if (count('"') % 2 != 0 || count('\'') % 2 != 0) return false;
-    if (count('[') != 0 && line[line.find_last_not_of(" \t")] != ']') return false;
-  }
-  return true;
-}
-
 }  // namespace
 
 void SettingsFile::fail(const std::string& reason) const {
@@ -76,14 +57,8 @@ std::vector<CLI::ConfigItem> SettingsFile::parse(std::string text) const {
   try {
     flatten_table(toml::parse(text), "", settings);
   } catch (const toml::parse_error& error) {
-    if (!has_one_setting_per_line(text))
-      fail("line " + std::to_string(error.source().begin.line) + ": " +
-           std::string(error.description()));
-    std::istringstream lines(text);
-    settings = ConfigBase::from_config(lines);
-    // CLI11 marks the start and end of a section with these names.
-    std::erase_if(settings,
-                  [](const auto& item) { return item.name == "++" || item.name == "--"; });
+    fail("line " + std::to_string(error.source().begin.line) + ": " +
+         std::string(error.description()) + ". The file must be TOML, with strings in quotes");
   }
   return settings;
 }
@@ -93,9 +68,7 @@ std::vector<CLI::ConfigItem> SettingsFile::from_config(std::istream& input) cons
   std::set<const CLI::Option*> seen;
   for (CLI::ConfigItem& item : settings) {
     const std::string key = item.fullname();
-    const bool is_in_table = key.starts_with("gateway.") || key.starts_with("default.");
-    item.name = is_in_table ? key.substr(key.find('.') + 1) : key;
-    item.parents.clear();
+    item.name = key.starts_with("gateway.") ? key.substr(key.find('.') + 1) : key;
     const auto* option = app_.get_option_no_throw((item.name.size() == 1 ? "-" : "--") + item.name);
     if (option == nullptr)
       fail("unknown setting '" + key + "'; use the name of a command-line option without '--'");

@@ -78,7 +78,7 @@ class WrongArguments : public std::runtime_error {
 // fields get their defaults. Throws WrongArguments, which has the signature.
 std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
 // The same with the names of the arguments, so that the call keeps its meaning after a deployment.
-// Only table services after release 0.5 take it.
+// Only table services take it.
 std::string encode_named_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
 // A call by position that the service refuses unless its method is still as described. Requires:
 // the method has a digest.

@@ -448,15 +448,7 @@ TEST(Explanation, ReportsDivergenceFirst) {
   EXPECT_TRUE(why_session_waits(facts_of(nodes)).is_well);
 }
 
-TEST(Explanation, UnderstandsTheStatusOfAnEarlierRelease) {
-  auto nodes = healthy(3);
-  for (NodeAnswer& node : nodes) node.status["leader"] = 1;
-  EXPECT_TRUE(what_is_wrong(facts_of(nodes)).is_well);
-  nodes[2].status["health"] = "damaged";
-  EXPECT_TRUE(says(what_is_wrong(facts_of(nodes)), "member 3: damaged"));
-}
-
-// The cluster was bootstrapped again without this member's data. An older release does not notice.
+// The cluster was bootstrapped again without this member's data. It may not have noticed.
 TEST(Explanation, NeverSuggestsReseedingTheOnlyMemberWithTheData) {
   auto nodes = cluster();
   for (const bool says_so : {true, false}) {

@@ -160,16 +160,6 @@ TEST(Judgement, AHaltedServiceIsNoLostQuorum) {
             "member 1 leads and has a quorum, but has halted and serves nothing");
 }
 
-TEST(Judgement, JudgesTheStatusOfAnEarlierRelease) {
-  auto nodes = healthy(3);
-  for (NodeAnswer& node : nodes) node.status.erase("health_level");
-  EXPECT_EQ(judge(nodes).level, Level::good);
-  nodes[1].status["health"] = "damaged";
-  EXPECT_EQ(judge(nodes).line(), "WARNING: member 2: damaged");
-  nodes[0].status["peers"] = Json::array({Json{{"id", 2}, {"active", false}}});
-  EXPECT_NE(judge(nodes).line().find("member 2 is unreachable from the leader"), std::string::npos);
-}
-
 // Rolling restarts wait for this condition.
 TEST(Converged, RequiresAServingLeaderAndEqualHealthyMembers) {
   auto good = healthy(3);

@@ -37,8 +37,6 @@ Json ask_with_backoff(const Context& context, const std::string& member, const s
   for (int64_t patience_ms = context.timeout_ms;; patience_ms *= 2) {
     const raftcs::Event reply =
         Session(context.endpoint_list(), patience_ms).admin(member, verb, args);
-    if (reply.status() == RAFTCS_ERR_UNSUPPORTED)
-      throw Failure(kFailed, member + " runs an earlier release, which cannot do this: update it");
     if (reply.status() != RAFTCS_ERR_TIMED_OUT || patience_ms > kPatienceMs || interrupted())
       return parse_reply(reply, verb);
     (void)status_of(context, member);

@@ -205,7 +205,7 @@ class Follower {
   void check_history(const Json& leader) {
     if (!shares_a_member(last_leader_, leader)) {
       const Json archived = archived_members();
-      // Early releases recorded no incarnations, and read_part() reports another id.
+      // An old archive may have no incarnations, and read_part() reports another id.
       if (!archived.is_null() && shares_a_member(archived, archived) &&
           archived["cluster"] == leader.value("cluster", "") && !shares_a_member(archived, leader))
         throw Final(options_.directory +
@@ -268,7 +268,7 @@ class Follower {
     return last_ >= part.value("commit", uint64_t{0});
   }
 
-  // A large entry arrives in pieces. Earlier releases send it whole, and without "bytes".
+  // A large entry arrives in pieces.
   std::string read_pieces(Json args, const Json& first) {
     const uint64_t bytes = first.value("bytes", uint64_t{0});
     std::string data = from_base64(first.value("data", "")).value_or("");

@@ -5,9 +5,6 @@
 #include <thread>
 #include <utility>
 
-#include "common/payload.hpp"
-#include "common/text.hpp"
-
 namespace tools {
 namespace {
 
@@ -68,18 +65,17 @@ raftcs::Event PartReader::read_alone(uint64_t offset, uint64_t bytes_max) {
   }
 }
 
-// A member of release 0.7 or earlier ignores "raw", and sends one line with base64.
+// The answer is a line of JSON, followed by the raw bytes.
 PartReader::Part PartReader::decode(const raftcs::Event& reply) const {
+  expect_ok(reply, verb_);
   const std::string_view bytes = reply.data();
   const size_t line_end = bytes.find('\n');
-  const bool is_raw = reply.ok() && line_end != std::string_view::npos;
-  const Json head =
-      is_raw ? Json::parse(bytes.substr(0, line_end), nullptr, false) : parse_reply(reply, verb_);
-  std::string data = is_raw ? std::string(bytes.substr(line_end + 1))
-                            : from_base64(head.value("data", "")).value_or("");
+  const Json head = Json::parse(bytes.substr(0, line_end), nullptr, false);
+  const std::string_view data =
+      line_end == std::string_view::npos ? std::string_view() : bytes.substr(line_end + 1);
   if (!head.is_object() || data.empty() || data.size() > kPartBytes)
     throw Failure(kFailed, source_ + " sent an invalid answer");
-  return {.data = std::move(data), .is_last = head.value("last", false)};
+  return {.data = std::string(data), .is_last = head.value("last", false)};
 }
 
 }  // namespace tools

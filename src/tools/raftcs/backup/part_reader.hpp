@@ -13,7 +13,7 @@ namespace tools {
 // Functions throw Failure.
 class PartReader {
  public:
-  static constexpr uint64_t kPartBytes = 256 << 10;  // of every release; less at the end of a file
+  static constexpr uint64_t kPartBytes = 256 << 10;  // less at the end of a file
 
   struct Part {
     std::string data;  // never empty

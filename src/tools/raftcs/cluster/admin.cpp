@@ -110,8 +110,7 @@ Json sessions_of(const Context& context) {
     const Json args{{"after", after}, {"limit", kPageRows}};
     const Json answer = parse_reply(session.admin({}, "sessions", args.dump()), "sessions");
     const Json page = list_in(answer, "sessions");
-    // An older server knows no pages: each of its answers is the whole list.
-    if (page.empty() || page.front().value("number", uint64_t{0}) <= after) return all;
+    if (page.empty()) return all;
     all.insert(all.end(), page.begin(), page.end());
     after = page.back().value("number", uint64_t{0});
   }

@@ -18,11 +18,8 @@ namespace {
 
 constexpr int64_t kCutMs = 3'000;  // a lost connection is restored sooner
 
-// Servers of the first releases report only `health`.
 Level health_of(const Json& status) {
-  const bool good = field_or<std::string>(status, "health", "ok") == "ok";
-  const int level = field_or(status, "health_level", good ? 0 : 1);
-  return static_cast<Level>(std::clamp(level, 0, 2));
+  return static_cast<Level>(std::clamp(field_or(status, "health_level", 0), 0, 2));
 }
 
 // The services that make a member's health critical. Empty if the member itself is at fault.
@@ -204,8 +201,7 @@ class Judge {
     std::map<uint64_t, int64_t> silent_ms;
     if (leader.contains("peers"))
       for (const Json& peer : leader["peers"])
-        silent_ms[id_of(peer)] =
-            field_or(peer, "silent_ms", field_or(peer, "active", true) ? int64_t{0} : int64_t{1});
+        silent_ms[id_of(peer)] = field_or(peer, "silent_ms", int64_t{0});
     size_t voters = 0, well = 0, reachable = 0;
     std::map<std::string, size_t> faulty_voters;  // by service
     size_t voters_with_faults = 0;

@@ -29,18 +29,11 @@ void print_lease_warning(const Json& lease) {
 
 Json ask_about_lease(const Context& context, const std::string& verb, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
-  const raftcs::Event reply = session.admin({}, verb, args.dump());
-  if (reply.status() == RAFTCS_ERR_UNSUPPORTED)
-    throw Failure(kFailed,
-                  "the leader's release has no lease. Upgrade all members, and run: raftcs level "
-                  "raise");
-  return parse_reply(reply, verb);
+  return parse_reply(session.admin({}, verb, args.dump()), verb);
 }
 
 int show_lease(const Context& context) {
-  // Earlier releases have no lease, and report none.
-  const Json lease =
-      ask_about_lease(context, "status", Json::object()).value("lease", Json{{"duration_ms", 0}});
+  const Json lease = ask_about_lease(context, "status", Json::object()).at("lease");
   if (context.json()) {
     print_json(lease);
     return kDone;

@@ -161,7 +161,7 @@ int run_top(const Context& context, const TopOptions& options) {
       if (has_denial(nodes)) throw Denied(kUnavailable, kStatusDenied);
       require_an_answer(nodes);
       throw Failure(kFailed, "no member reports a table service '" + options.service +
-                                 "'. That needs release 0.8 or later; see: raftcs service list");
+                                 "'; see: raftcs service list");
     }
     Json merged = merge_usage(usage);
     if (context.json()) {

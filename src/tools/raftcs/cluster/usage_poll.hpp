@@ -10,7 +10,7 @@
 namespace tools {
 
 // Returns the answers to the verb "usage" as one list. Each service has an entry for each member,
-// with the further field "member". A member that is silent or of an earlier release has none.
+// with the further field "member". A member that does not answer has none.
 Json ask_usage(Session& session, const std::vector<NodeAnswer>& nodes, int64_t timeout_ms,
                const std::string& service = {});
 

@@ -38,8 +38,7 @@ void add_failed_elections(Explanation& e, const Facts& facts, const ClusterView&
   suggest(e, "nc -vz " + host_and_port(silent->peer_address), "each other member");
 }
 
-// Returns the last term and index, by which voters compare logs. Earlier releases do not report the
-// term, but they have no witness either.
+// Returns the last term and index, by which voters compare logs.
 std::pair<uint64_t, uint64_t> end_of_log(const MemberView& member) {
   return {number(member.asked->status, "last_term"), number(member.asked->status, "last_index")};
 }

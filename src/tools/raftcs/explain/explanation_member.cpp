@@ -70,9 +70,9 @@ void add_applying(Explanation& e, const Facts& facts, const ClusterView& view,
   suggest(e, command_at(view, "top"));
 }
 
-// A cluster that was bootstrapped again while this member was down lacks the member's entries. Only
-// newer releases report that themselves. But a serving leader never has less than a follower knew
-// to be committed earlier.
+// A cluster that was bootstrapped again while this member was down lacks the member's entries. The
+// member may not have noticed that. But a serving leader never has less than a follower knew to be
+// committed earlier.
 bool has_what_others_lack(const Facts& facts, const ClusterView& view, const MemberView& member) {
   if (!member.answers()) return false;
   for (const NodeFault& trouble : faults_of(*member.asked))

@@ -54,7 +54,6 @@ constexpr Remedy kRemedies[] = {
     {"code_superseded", kInstallActive, nullptr},
     {"timer_failing", kDeploy, nullptr},
     {"engine_mismatch", kReplacePlugin, nullptr},
-    {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
     {"overload", nullptr, "top"},
@@ -127,9 +126,6 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });
-  } else if (const auto health = field_or<std::string>(node.status, "health", "ok");
-             health != "ok") {
-    troubles.push_back({"", std::max(1, field_or(node.status, "health_level", 1)), health});
   }
   return troubles;
 }

@@ -10,10 +10,10 @@
 namespace tools {
 
 struct NodeFault {
-  std::string kind;  // the label in the metric raftcs_trouble; older servers leave it empty
+  std::string kind;  // the label in the metric raftcs_trouble
   int level = 0;     // the severity; 2 means that the node cannot do its job
   std::string text;
-  std::string code{};  // identifies a service's fault; older servers leave it empty
+  std::string code{};  // identifies a service's fault
   bool is_out_of_memory = false;
   std::string service{};  // that has the fault, if any
   bool is_of_index = false;

@@ -95,9 +95,8 @@ std::string describe_member_code(const Json& member) {
          (reason.empty() ? "" : ": " + escape_controls(reason));
 }
 
-// What the leader's decision uses, beyond the member's file. Release 0.6 reports none of it.
+// What the leader's decision uses, beyond the member's file.
 std::string describe_vote(const Json& member) {
-  if (!member.contains("voter")) return {};
   std::string text = member.at("voter") == true ? "voter" : "learner";
   if (member.at("leads") == true) text = "leader";
   if (member.at("down") == true) text += ", down";
@@ -113,7 +112,6 @@ std::string describe_vote(const Json& member) {
 }
 
 std::string describe_next_step(const Json& all) {
-  if (!all.contains("next")) return {};
   std::string text;
   if (!all.value("accepted", "").empty())
     text += "accepted: " + shown_digest(all.at("accepted")) + "\n";
@@ -126,7 +124,7 @@ std::string describe_next_step(const Json& all) {
 // The record alone would also name code that the leader lacks.
 bool is_serving(const Json& all, const std::string& digest) {
   for (const Json& member : all.at("members"))
-    if (member.at("running") == digest && member.value("leads", true))
+    if (member.at("running") == digest && member.at("leads") == true)
       return all.at("active") == digest;
   return false;
 }
@@ -230,7 +228,7 @@ class DeploymentClient {
   Json checked_deployments() {
     Json all = has_begun_check_ ? ask("deployments") : Json::object();
     if (!all.contains("unchecked")) all = ask("deployments", {{"check", true}});
-    has_begun_check_ = all.contains("unchecked");  // never before release 0.8
+    has_begun_check_ = true;
     for (const Json& id : all.value("unchecked", Json::array()))
       for (Json& member : all.at("members"))
         if (member.at("id") == id) member["state"] = "loading";

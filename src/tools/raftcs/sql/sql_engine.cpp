@@ -133,7 +133,7 @@ raftcs::Event ask_engine_leader(const Context& context, const char* verb, const 
 void propose_move(const Context& context, const SqlMember& target, const std::string& name,
                   bool dry_run) {
   const Json args{{"name", name}, {"plugin", target.plugin}, {"dry_run", dry_run}};
-  parse_reply(ask_engine_leader(context, "sql_engine_change", args), "sql upgrade-engine");
+  parse_reply(ask_engine_leader(context, "engine_change", args), "sql upgrade-engine");
 }
 
 [[noreturn]] void cancel_moves(const Context& context, const SqlMember& target,

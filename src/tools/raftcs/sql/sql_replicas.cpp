@@ -23,13 +23,12 @@ SqlReplica sql_replica_of(const Json& json) {
 }  // namespace
 
 void SqlMember::refresh(const Context& context) {
-  const raftcs::Event reply =
-      Session(context.endpoint_list(), context.timeout_ms).admin(address, "sql_replicas");
+  const raftcs::Event reply = Session(context.endpoint_list(), context.timeout_ms)
+                                  .admin(address, "engine_replicas", R"({"type":"org.raftcs.sql"})");
   replicas.clear();
   error = reply.ok() ? "" : describe(reply.status(), reply.text());
-  if (reply.status() == RAFTCS_ERR_UNSUPPORTED) error = "it runs an earlier release of raftcs";
   if (!reply.ok()) return;
-  const Json json = parse_reply(reply, "sql_replicas");
+  const Json json = parse_reply(reply, "engine_replicas");
   plugin = json.value("plugin", "");
   applied = json.value("applied", uint64_t{0});
   for (const auto& each : json.at("services").items())

@@ -28,10 +28,6 @@ ChangePage read_change_page(TableClient& client, const FeedPlace& from, const st
 void pause_between_polls() { std::this_thread::sleep_for(kFeedPollPause); }
 
 const Json& required_feed(const TableListing& listing, const std::string& service) {
-  if (!listing.document.contains("feed"))
-    throw Failure(kFailed,
-                  "the leader runs a release before 0.8, which has no change feed. Upgrade all "
-                  "members, and run 'raftcs level raise'");
   const Json& feed = listing.document.at("feed");
   if (!feed.is_null()) return feed;
   throw Failure(kFailed, "service " + service + " has no change feed. Enable one with: raftcs " +

@@ -9,7 +9,6 @@
 
 namespace tools {
 
-// These return an empty array for release 0.5.
 Json indexes_in(const Json& service_or_listing);
 Json indexes_of_service(const Json& status, const std::string& service);
 

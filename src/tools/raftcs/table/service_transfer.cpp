@@ -225,7 +225,7 @@ class ServiceImport {
 
   // Indexes, timers and keys need more room, so this refuses no import that could complete.
   void check_room() const {
-    if (!head_.contains("row_bytes")) return;  // from before release 0.8, or from during a sweep
+    if (!head_.contains("row_bytes")) return;  // an old export, or one from during a sweep
     const uint64_t free_bytes = room_bytes(0);
     if (head_.at("row_bytes").get<uint64_t>() <= free_bytes) return;
     Session session(context_.endpoint_list(), context_.timeout_ms);

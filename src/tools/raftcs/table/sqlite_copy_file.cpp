@@ -24,7 +24,7 @@ namespace {
 // SQLite keeps the application id at this place of the file's header.
 constexpr off_t kApplicationIdOffset = 68;
 constexpr uint32_t kWholeCopyId = 0x52435343;  // RCSC
-// Release 0.8 would fill in what a selection leaves out. It refuses a file with this id.
+// Marks a copy of a selection, which must not be filled in like a whole copy.
 constexpr uint32_t kPartialCopyId = 0x52435350;  // RCSP
 
 [[noreturn]] void fail_to_write(const std::string& path) {

@@ -134,17 +134,6 @@ Json TableClient::command(const std::string& verb, const std::vector<std::string
   return result_of(session_.submit(service_, tool_call(verb, arguments)));
 }
 
-Json TableClient::command_of_0_8(const std::string& verb,
-                                 const std::vector<std::string>& arguments) {
-  try {
-    return command(verb, arguments);
-  } catch (const TableRefusal& refusal) {
-    if (refusal.status != RAFTCS_ERR_MALFORMED) throw;
-    throw Failure(kFailed, "nothing was changed: 'raftcs table " + verb +
-                               "' needs a leader of release 0.8 or later. Upgrade the members");
-  }
-}
-
 void TableClient::start_query(CallWindow& calls, const std::string& verb,
                               const std::vector<std::string>& arguments) const {
   calls.query(service_, tool_call(verb, arguments));
@@ -173,10 +162,7 @@ Json TableClient::result_of(const raftcs::Event& reply) const {
 }
 
 TableListing TableClient::list(uint64_t holder) {
-  Json reply = query("list", {packed_number(holder)});
-  if (!reply.contains("tables"))  // a server of release 0.4 gives the call to the service
-    throw Failure(kFailed, "service " + service_ + " is not a table service");
-  return TableListing(std::move(reply));
+  return TableListing(query("list", {packed_number(holder)}));
 }
 
 TablePage TableClient::read(uint64_t holder, const TableListing& state, const StoredTable& table,

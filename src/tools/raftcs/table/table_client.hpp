@@ -75,7 +75,6 @@ class TableClient {
   // `arguments` are MessagePack values.
   Json query(const std::string& verb, const std::vector<std::string>& arguments);
   Json command(const std::string& verb, const std::vector<std::string>& arguments);
-  Json command_of_0_8(const std::string& verb, const std::vector<std::string>& arguments);
 
   // The same with several calls in flight.
   CallWindow window(int64_t calls_max) { return {session_, calls_max}; }

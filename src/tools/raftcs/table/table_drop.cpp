@@ -64,10 +64,6 @@ int run_table_drop(const Context& context, const TableDrop& drop) {
   if (listing.index_meant_by(drop.table, drop.is_index) != nullptr)
     return run_index_drop(context, client, drop);
   listing.at(drop.table);
-  if (!listing.document.contains("sweeping"))
-    throw Failure(kFailed,
-                  "the leader runs release 0.5, which cannot drop a table or a field. "
-                  "Upgrade all members, and run 'raftcs level raise'");
   Json rows = send_drop(client, drop, true);
   const std::string effect = "dropping " + drop.label(rows) +
                              " deletes its data permanently, and ends the rollback to code that "

@@ -37,7 +37,7 @@ int run_table_feed(const Context& context, const FeedOptions& options) {
                               *options.keep + "'. To end the feed, use --off");
   TableClient client(context, options.service);
   const bool changes = options.keep || options.turns_off;
-  const Json feed = changes ? client.command_of_0_8("feed", {packed_number(*bytes)})
+  const Json feed = changes ? client.command("feed", {packed_number(*bytes)})
                             : client.list().document.value("feed", Json());
   const After after = changes ? After::kDoing : After::kAsking;
   if (!context.json()) return write_out(describe_feed(feed), after), kDone;

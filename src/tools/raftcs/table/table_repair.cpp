@@ -68,7 +68,7 @@ int repair_table_row(const Context& context, const TableRepair& repair) {
                                      packed_key(table.key, repair.key, false),
                                      msgpack_of_json(repair.is_dry_run)};
   if (repair.fields) arguments.push_back(packed_row_fields(table, *repair.fields));
-  const Json before = client.command_of_0_8(repair.fields ? "set" : "delete", arguments);
+  const Json before = client.command(repair.fields ? "set" : "delete", arguments);
   write_out(escape_controls(json_text(table.row, before)) + "\n",
             repair.is_dry_run ? After::kAsking : After::kDoing);
   const char* done = repair.fields ? "changed" : "deleted";

@@ -20,7 +20,7 @@ struct TimerArguments {
   uint64_t limit = 1000;
 };
 
-// The tasks are filtered here, so that this also works with a leader of release 0.7.
+// The leader filters only by prefix, so the tasks are filtered here.
 Json timer_page(TableClient& client, const TimerArguments& given, const Json& from,
                 uint64_t limit) {
   if (interrupted()) throw Failure(kFailed, "interrupted");

@@ -20,6 +20,9 @@ struct NodeAnswer {
   bool is_connecting = false;  // it has not answered yet, but its handshake progresses
 };
 
+// The lowest feature level that is supported. Only a leader of release 0.9 serves below it.
+constexpr uint32_t kLowestLevel = 11;
+
 constexpr const char* kStatusDenied =
     "this key may not see the status: give it the role read or admin in security.allow";
 

@@ -8,8 +8,6 @@
 namespace tools {
 namespace {
 
-constexpr uint32_t kLevelWithQuota = 8, kLevelWithKeysInQuota = 9, kLevelWithShares = 11;
-
 // The sizing rules of the production checklist.
 QuotaPlan::Needs needs_at_quota(uint64_t quota_bytes, const std::string& share) {
   constexpr uint64_t kReserveBytesMax = 512 << 20;
@@ -61,11 +59,9 @@ bool enforces_quota(const Json& setting) {
   return setting.at("mode") == "auto" || setting.at("mode") == "fixed";
 }
 
-QuotaPlan plan_quota(const Json& quota, const Json& setting, uint32_t cluster_level) {
-  const uint32_t level = setting.contains("share") ? kLevelWithShares : kLevelWithQuota;
-  QuotaPlan plan{.missing_level = cluster_level < level ? level : 0,
-                 .mode = setting.at("mode").get<std::string>()};
-  if (plan.missing_level != 0 || !enforces_quota(setting)) return plan;
+QuotaPlan plan_quota(const Json& quota, const Json& setting) {
+  QuotaPlan plan{.mode = setting.at("mode").get<std::string>()};
+  if (!enforces_quota(setting)) return plan;
   plan.doubts = doubts_about_quota(quota, setting);
   const Json& size =
       setting.contains("bytes") ? setting.at("bytes") : automatic_size(quota, setting);
@@ -74,18 +70,16 @@ QuotaPlan plan_quota(const Json& quota, const Json& setting, uint32_t cluster_le
       needs_at_quota(size.get<uint64_t>(), setting.value("share", quota.value("share", "fifth")));
 
   QuotaPlan::Use total{quota.at("used_bytes").get<uint64_t>(), size.get<uint64_t>()};
-  if (cluster_level >= kLevelWithKeysInQuota) {
-    const QuotaPlan::Use keys{quota.at("parts").at("keys").at("used_bytes").get<uint64_t>(),
-                              total.limit_bytes - total.limit_bytes / 2};
-    if (quota.at("shared") == false) total.used_bytes += keys.used_bytes;
-    if (is_nearly_full(keys))
-      plan.shortages.push_back(
-          "with this quota, commands with a new idempotency key are refused " +
-          when_calls_fail(keys) + ": the keys take " + describe_use(keys) +
-          ", which is half of the quota. Shorten their retention with 'raftcs service keys NAME "
-          "--keep TIME', or add memory for a larger quota");
-    plan.keys = keys;
-  }
+  const QuotaPlan::Use keys{quota.at("parts").at("keys").at("used_bytes").get<uint64_t>(),
+                            total.limit_bytes - total.limit_bytes / 2};
+  if (quota.at("shared") == false) total.used_bytes += keys.used_bytes;
+  if (is_nearly_full(keys))
+    plan.shortages.push_back(
+        "with this quota, commands with a new idempotency key are refused " +
+        when_calls_fail(keys) + ": the keys take " + describe_use(keys) +
+        ", which is half of the quota. Shorten their retention with 'raftcs service keys NAME "
+        "--keep TIME', or add memory for a larger quota");
+  plan.keys = keys;
   if (is_nearly_full(total))
     plan.shortages.push_back("with this quota, calls that add data fail " + when_calls_fail(total) +
                              ": the data takes " + describe_use(total) +

@@ -19,11 +19,10 @@ struct QuotaPlan {
     uint64_t memory_bytes = 0, disk_bytes = 0;
   };
 
-  uint32_t missing_level = 0;  // the feature level that it needs; 0: the cluster has that
   std::string mode{};
   std::optional<Needs> needs{};          // present with `total`
   std::optional<Use> total{};            // nothing: no quota would be enforced
-  std::optional<Use> keys{};             // nothing: they would keep their fixed limits
+  std::optional<Use> keys{};             // present with `total`
   std::vector<std::string> shortages{};  // why calls would fail, at once or soon
   std::vector<std::string> doubts{};     // other warnings
 
@@ -33,6 +32,6 @@ struct QuotaPlan {
 
 // `setting` has the arguments of the verb table_quota_set, and `quota` the reply of table_quota.
 bool enforces_quota(const Json& setting);
-QuotaPlan plan_quota(const Json& quota, const Json& setting, uint32_t cluster_level);
+QuotaPlan plan_quota(const Json& quota, const Json& setting);
 
 }  // namespace tools

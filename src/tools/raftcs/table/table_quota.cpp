@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <memory>
 
+#include "raftcs/cluster/node_answer.hpp"
 #include "raftcs/table/byte_sizes.hpp"
 #include "raftcs/table/quota_plan.hpp"
 
@@ -44,22 +45,18 @@ std::string describe_quota(const Json& quota) {
   if (!quota.value("shared", true))
     text +=
         "\nthese have fixed limits, and there is room for 1,000,000 keys. To derive them from the "
-        "memory, set the quota to auto or a size, at feature level 9";
+        "memory, set the quota to auto or a size";
   return text + "\n";
 }
 
-// This only reads. A leader of an earlier release would ignore a flag of table_quota_set, and act.
+// This only reads. Lower levels count the memory differently, so the plan would be wrong there.
 QuotaPlan plan_with_leader(Session& session, const Json& args) {
-  const Json quota =
-      parse_reply(session.admin({}, "table_quota", R"({"members":true})"), "table_quota");
   const Json status = parse_reply(session.admin({}, "status", "{}"), "status");
-  return plan_quota(quota, args, status.at("level").get<uint32_t>());
-}
-
-void require_quota_level(const QuotaPlan& plan) {
-  if (plan.missing_level != 0)
-    throw Failure(kFailed, "this setting needs feature level " +
-                               std::to_string(plan.missing_level) + "; run: raftcs level raise");
+  if (status.at("level").get<uint32_t>() < kLowestLevel)
+    throw Failure(kFailed, "this setting needs feature level " + std::to_string(kLowestLevel) +
+                               "; run: raftcs level raise");
+  return plan_quota(
+      parse_reply(session.admin({}, "table_quota", R"({"members":true})"), "table_quota"), args);
 }
 
 void print_quota_warnings(const QuotaPlan& plan) {
@@ -71,7 +68,6 @@ void print_quota_warnings(const QuotaPlan& plan) {
 int check_table_quota(const Context& context, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
   const QuotaPlan plan = plan_with_leader(session, args);
-  require_quota_level(plan);
   if (context.json())
     print_json(plan.to_json());
   else
@@ -84,11 +80,7 @@ int run_table_quota(const Context& context, const Json& args) {
   const bool sets = !args.empty();
   const std::string verb = sets ? "table_quota_set" : "table_quota";
   Session session(context.endpoint_list(), context.left_ms());
-  if (sets && (enforces_quota(args) || args.contains("share"))) {
-    const QuotaPlan plan = plan_with_leader(session, args);
-    if (args.contains("share")) require_quota_level(plan);  // a leader of 0.8 would ignore it
-    print_quota_warnings(plan);
-  }
+  if (sets && enforces_quota(args)) print_quota_warnings(plan_with_leader(session, args));
   const Json quota = parse_reply(session.admin({}, verb, args.dump()), verb);
   const After after = sets ? After::kDoing : After::kAsking;
   if (context.json())

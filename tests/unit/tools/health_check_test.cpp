@@ -160,6 +160,19 @@ TEST(Judgement, AHaltedServiceIsNoLostQuorum) {
             "member 1 leads and has a quorum, but has halted and serves nothing");
 }
 
+TEST(Judgement, NamesAMemberOrWitnessThatLacksTheLowestLevel) {  // kLowestLevel
+  auto nodes = healthy(3);
+  nodes[2].status["witness"] = true;
+  for (NodeAnswer& node : nodes) node.status["level_max"] = 11;
+  EXPECT_EQ(judge(nodes).level, Level::good);
+  nodes[1].status["level_max"] = 10;
+  nodes[2].status["level_max"] = 7;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: member 2 supports feature levels up to 10, but 11 is needed: upgrade raftcs "
+            "there; member 3 supports feature levels up to 7, but 11 is needed: upgrade raftcs "
+            "there");
+}
+
 // Rolling restarts wait for this condition.
 TEST(Converged, RequiresAServingLeaderAndEqualHealthyMembers) {
   auto good = healthy(3);

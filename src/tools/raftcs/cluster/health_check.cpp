@@ -117,6 +117,7 @@ class Judge {
     one_leader();
     if (leaders_.size() == 1) members(leaders_.front()->status);
     health();
+    outdated_members();
     strangers();
     return result();
   }
@@ -280,6 +281,17 @@ class Judge {
             worst.find(text) == std::string::npos)
           say(Level::warning, member + text);
       }
+    }
+  }
+
+  // A witness applies nothing, so it never halts at a level that it lacks, and nothing else shows.
+  void outdated_members() {
+    for (const auto& [id, node] : answered_) {
+      const uint32_t level_max = field_or(node->status, "level_max", kLowestLevel);
+      if (level_max < kLowestLevel)
+        say(Level::warning, "member " + std::to_string(id) + " supports feature levels up to " +
+                                std::to_string(level_max) + ", but " +
+                                std::to_string(kLowestLevel) + " is needed: upgrade raftcs there");
     }
   }
 

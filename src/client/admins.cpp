@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/json.hpp"
+
 namespace raftcs::client {
 
 using Stage = PendingCall::Stage;
@@ -162,14 +164,22 @@ void Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outc
   leave_link(calls_.take(&s.calls, slot), correlation, {});
 }
 
-// The hint lets a tool give up quickly on a silent server, and yet wait for a distant one.
+static std::string no_answer_json(const PendingCall& c) {
+  const ConnectCause cause =
+      c.stage == Stage::sent ? ConnectCause::no_answer : c.admin->route.failure_cause();
+  std::string json = std::string(R"({"cause":")") + name_of_cause(cause) + R"(","reason":)";
+  append_json_text(&json, Admins::why_no_answer(c));
+  return json + "}";
+}
+
+// The data lets a tool give up quickly on a silent server, and yet wait for a distant one.
 void Admins::time_out(Session& s, uint32_t slot, std::string text, Mono now) {
   const PendingCall& c = calls_.at(slot);
   const Link* link = c.stage == Stage::waiting ? nullptr : links_.find(c.link);
   const bool was_connecting = link != nullptr && now - link->handshake_at < kNsPerSecond;
   const int32_t outcome = may_be_done(c) ? kUnknown : kNotApplied;
   end(s, slot, RAFTCS_ERR_TIMED_OUT, outcome, std::move(text),
-      was_connecting ? Bytes::copy(R"({"connecting":true})") : Bytes());
+      was_connecting ? Bytes::copy(R"({"connecting":true})") : Bytes::adopt(no_answer_json(c)));
 }
 
 void Admins::restart(Session& s, uint32_t slot, const char* why, Mono now) {
@@ -207,11 +217,11 @@ void Admins::link_ready(const Link& link, Mono now) {
   }
 }
 
-void Admins::link_trouble(const Link& link, const std::string& text) {
+void Admins::link_trouble(const Link& link, const std::string& text, ConnectCause cause) {
   for (uint64_t correlation : link.admins.correlations)
     if (const uint32_t slot = calls_.find(correlation);
         slot != 0 && calls_.at(slot).link == link.id)
-      calls_.at(slot).admin->route.trouble = text;
+      calls_.at(slot).admin->route.failed(text, cause);
 }
 
 void Admins::link_lost(const Link& link, Mono now) {

@@ -37,7 +37,7 @@ class Admins {
   void on_reply(Link& link, wire::AdminReply& m, Mono now);
   void on_unsupported(const Link& link, const wire::Unsupported& m);
   void link_ready(const Link& link, Mono now);
-  void link_trouble(const Link& link, const std::string& text);
+  void link_trouble(const Link& link, const std::string& text, ConnectCause cause);
   void link_lost(const Link& link, Mono now);
   void relay_ended(const Link& link);
 

@@ -76,7 +76,7 @@ class Core {
   void drop_link(LinkId link, bool tell_transport, Mono now);
   void link_moves(LinkId link, Mono now);
   void handshake_progressed(LinkId link, Mono at);
-  void link_trouble(LinkId link, const std::string& text);
+  void link_trouble(LinkId link, const std::string& text, ConnectCause cause);
   void link_refused(LinkId link);
 
   // out_of_memory.cpp

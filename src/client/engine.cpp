@@ -273,8 +273,8 @@ void Engine::link_moves(LinkId link, Mono now) {
   impl_->run(now, [&] { impl_->link_moves(link, now); });
 }
 void Engine::handshake_progressed(LinkId link, Mono at) { impl_->handshake_progressed(link, at); }
-void Engine::link_trouble(LinkId link, const std::string& text) {
-  if (!impl_->was_interrupted) impl_->link_trouble(link, text);  // else the link is given up
+void Engine::link_trouble(LinkId link, const std::string& text, ConnectCause cause) {
+  if (!impl_->was_interrupted) impl_->link_trouble(link, text, cause);  // else it is given up
 }
 void Engine::link_refused(LinkId link) {
   if (!impl_->was_interrupted) impl_->link_refused(link);

@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/connect_cause.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "base/uuid.hpp"
@@ -183,7 +184,7 @@ class Engine {
   void link_moves(LinkId link, Mono now);
   void handshake_progressed(LinkId link, Mono at);  // `at`: when the server last sent bytes
   // Why there is no connection (yet); told to whoever waits for the link.
-  void link_trouble(LinkId link, const std::string& text);
+  void link_trouble(LinkId link, const std::string& text, ConnectCause cause);
   void link_refused(LinkId link);  // after link_trouble: the server has refused the handshake
 
   // --- time and outputs ---------------------------------------------------------------

@@ -144,18 +144,18 @@ void Core::link_moves(LinkId id, Mono now) {
   queries_.link_moves(*link, now);
 }
 
-void Core::link_trouble(LinkId id, const std::string& text) {
+void Core::link_trouble(LinkId id, const std::string& text, ConnectCause cause) {
   Link* link = links_.find(id);
   if (link == nullptr || link->ready) return;
   for (size_t i = 0; i < link->channels.size(); ++i) {
     Session* s = session_on(*link, static_cast<wire::Channel>(i + 1));
     if (s == nullptr) continue;
-    s->search.route.trouble = text;
+    s->search.route.failed(text, cause);
     if (s->search.trouble() != RAFTCS_OK) continue;
     s->search.note(RAFTCS_ERR_UNREACHABLE, why_no_answer(*s));
     tell_state(*s, s->shown);
   }
-  admins_.link_trouble(*link, text);
+  admins_.link_trouble(*link, text, cause);
 }
 
 void Core::link_refused(LinkId id) {

@@ -12,7 +12,7 @@ constexpr size_t kTriedMax = 256;  // a round restarts after this many addresses
 }  // namespace
 
 Way Route::choose(const Addresses& all, const Way& leader) {
-  trouble.clear();
+  failed({}, ConnectCause::no_answer);
   const Way before = last_way();
   const auto go = [this](Way way) {
     last = way.address;

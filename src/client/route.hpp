@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "base/connect_cause.hpp"
+
 namespace raftcs::client {
 
 using Addresses = std::vector<const std::string*>;
@@ -34,21 +36,29 @@ class Route {
     leader_next_ = true;
     detour_ = is_detour ? Way{last, true} : Way();
   }
+  // Records why `last` cannot be reached. The next choice forgets it.
+  void failed(const std::string& text, ConnectCause cause) {
+    failure_text_ = text;
+    failure_cause_ = cause;
+  }
+  ConnectCause failure_cause() const { return failure_cause_; }
   std::string why_no_answer() const {
-    return last + (trouble.empty() ? " does not answer" : " cannot be reached: " + trouble);
+    return last +
+           (failure_text_.empty() ? " does not answer" : " cannot be reached: " + failure_text_);
   }
 
   Way target;               // the next way to try; empty: choose() decides
   std::string last;         // the address that was tried last
   bool is_relayed = false;  // whether that attempt was relayed to the leader
   Way last_way() const { return {last, is_relayed}; }
-  std::string trouble;  // why `last` cannot be reached, if known
 
  private:
   uint64_t turn_;                   // round robin
   std::vector<std::string> tried_;  // addresses already tried in this round
   bool leader_next_ = true;         // the next choice prefers the presumed leader
   Way detour_;  // the last relay that worked; it may be the only reachable member
+  std::string failure_text_;  // empty: no reason is known
+  ConnectCause failure_cause_ = ConnectCause::no_answer;
 };
 
 }  // namespace raftcs::client

@@ -296,7 +296,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
       Mono now = sys::mono_now();
       drain_inbox(now);
       for (const net::LinkInput& in : inputs) {
-        if (!in.trouble.empty()) calls_.engine().link_trouble(in.link, in.trouble);
+        if (!in.trouble.empty()) calls_.engine().link_trouble(in.link, in.trouble, in.cause);
         if (in.is_refused) calls_.engine().link_refused(in.link);
         if (in.down) calls_.engine().link_down(in.link, now);
         if (in.has_frame()) calls_.engine().receive(in.link, in.frame, now);

@@ -38,7 +38,7 @@ struct Link {
   int fd = -1;
   int monitor_fd = -1;
   Mono ends_at = Mono::never();  // its connection is gone; the last frames come until then
-  std::string trouble;           // why it is gone
+  ConnectFailure failure;        // why it is gone
   bool is_refused = false;
   bool dead = false;  // reported down; nothing more comes of it
   bool is_new = true;     // its monitor was not asked yet
@@ -129,7 +129,8 @@ class ZmqClientLinks final : public ClientLinks {
         drained_ = false;
       } else if (link.ends_at != Mono::never() && link.ends_at <= sys::mono_now()) {
         link.dead = true;
-        out->push_back({id, true, {}, std::move(link.trouble), link.is_refused});
+        out->push_back(
+            {id, true, {}, std::move(link.failure.text), link.is_refused, link.failure.cause});
       }
     }
   }
@@ -236,7 +237,7 @@ class ZmqClientLinks final : public ClientLinks {
         link.sought = false;
         link.dead = true;
       }
-      out->push_back({each.search, failed, {}, std::move(each.text), each.is_refused});
+      out->push_back({each.search, failed, {}, std::move(each.text), each.is_refused, each.cause});
     }
   }
 
@@ -265,8 +266,9 @@ class ZmqClientLinks final : public ClientLinks {
       if (event.what == ZMQ_EVENT_CONNECTED || event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
         continue;
       const bool may_bring_more = event.what == ZMQ_EVENT_DISCONNECTED;
-      if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL) link.trouble = kGreetingEnded;
-      if (!may_bring_more && link.trouble.empty()) link.trouble = why_refused(event, nullptr);
+      if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL)
+        link.failure = {ConnectCause::handshake_aborted, kGreetingEnded};
+      if (!may_bring_more && link.failure.text.empty()) link.failure = why_refused(event, nullptr);
       if (is_refusal(event)) link.is_refused = true;
       link.ends_at =
           std::min(link.ends_at, may_bring_more ? sys::mono_now() + kLastFramesNs : Mono());

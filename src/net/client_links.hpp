@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/connect_cause.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "net/credentials.hpp"
@@ -33,6 +34,7 @@ struct LinkInput {
   Bytes frame;          // unless it is down, or
   std::string trouble;  // why the link has not come about, yet or at all; may be empty
   bool is_refused = false;  // the trouble is a refusal (connector.hpp)
+  ConnectCause cause = ConnectCause::no_answer;  // of the trouble
   bool has_frame() const { return !down && trouble.empty(); }
 };
 

@@ -12,21 +12,25 @@ constexpr size_t kKnownMax = 1024;  // size of known_, above which it is cleared
 
 }  // namespace
 
-std::string why_refused(const Socket::Event& event, const CredentialsPtr& credentials) {
+ConnectFailure why_refused(const Socket::Event& event, const CredentialsPtr& credentials) {
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
-    return "the server does not allow the key " + credentials->own.public_key.text() +
-           ": its security.allow has no line for it";
+    return {ConnectCause::key_not_allowed, "the server does not allow the key " +
+                                               credentials->own.public_key.text() +
+                                               ": its security.allow has no line for it"};
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
       event.value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH)
-    return credentials == nullptr
-               ? "the server asks for a key: set security.key and security.server_keys"
-               : "the server has no key, and security.server_keys says that it has one";
+    return {ConnectCause::key_mismatch,
+            credentials == nullptr
+                ? "the server asks for a key: set security.key and security.server_keys"
+                : "the server has no key, and security.server_keys says that it has one"};
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && credentials != nullptr)
-    return "the server has none of the keys that security.server_keys names, or is stopping";
+    return {ConnectCause::key_mismatch,
+            "the server has none of the keys that security.server_keys names, or is stopping"};
   const bool is_silent = event.what == ZMQ_EVENT_CLOSED ||
                          event.what == ZMQ_EVENT_CONNECT_RETRIED ||
                          event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL;
-  return is_silent ? std::string() : "the remote endpoint speaks another protocol";
+  if (is_silent) return {};
+  return {ConnectCause::other_protocol, "the remote endpoint speaks another protocol"};
 }
 
 bool is_refusal(const Socket::Event& event) {
@@ -80,13 +84,13 @@ std::optional<Mono> Connector::heard_at(uint32_t search, Mono now) const {
 
 void Connector::hear(Mono now) {
   for (auto it = attempts_.begin(); it != attempts_.end();) {
-    const std::optional<std::string> failure = advance(it->first, it->second, now);
-    if (failure) dialer_.failed(it->first, *failure, now);
+    const std::optional<ConnectFailure> failure = advance(it->first, it->second, now);
+    if (failure) dialer_.failed(it->first, failure->text, now, failure->cause);
     it = failure ? attempts_.erase(it) : std::next(it);
   }
 }
 
-std::optional<std::string> Connector::advance(Dialer::AttemptId id, Attempt& attempt, Mono now) {
+std::optional<ConnectFailure> Connector::advance(Dialer::AttemptId id, Attempt& attempt, Mono now) {
   std::list<Handshake>& handshakes = attempt.handshakes;
   for (auto each = handshakes.begin(); each != handshakes.end();) {
     Socket::Event event;
@@ -106,13 +110,14 @@ std::optional<std::string> Connector::advance(Dialer::AttemptId id, Attempt& att
       if (is_refusal(event)) refused_.insert(attempt.search);
       const bool is_unexplained =
           event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
-      return is_unexplained ? handshake_closed_text_ : why_refused(event, attempt.credentials);
+      if (!is_unexplained) return why_refused(event, attempt.credentials);
+      return ConnectFailure{ConnectCause::handshake_aborted, handshake_closed_text_};
     }
   }
   const Mono heard = attempt.heard_at(now);
   if (heard != Mono()) dialer_.progressed(id, heard);
   if (const Status opened = open_next(attempt, heard != Mono(), now); !opened.is_ok())
-    return opened.text();
+    return ConnectFailure{.text = opened.text()};
   return std::nullopt;
 }
 
@@ -168,6 +173,7 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
           out->push_back(
               {News::What::failed, step.search, {}, std::move(step.text), step.is_silence, {}});
           out->back().is_refused = refused_.erase(step.search) != 0;
+          out->back().cause = step.cause;
           --searches_;
           credentials_.erase(step.search);
           break;

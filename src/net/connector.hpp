@@ -24,9 +24,14 @@
 
 namespace raftcs::net {
 
-// Explains a failed handshake from its last event. Returns "" if there was no connection, or if it
-// closed without a reason, as when a server stops or a proxy has no backend.
-std::string why_refused(const Socket::Event& event, const CredentialsPtr& credentials);
+struct ConnectFailure {
+  ConnectCause cause = ConnectCause::no_answer;
+  std::string text{};
+};
+
+// Explains a failed handshake from its last event. The text is "" if there was no connection, or if
+// it closed without a reason, as when a server stops or a proxy has no backend.
+ConnectFailure why_refused(const Socket::Event& event, const CredentialsPtr& credentials);
 // Whether the server has answered that it rejects this key, or this kind of security. That lasts
 // until somebody changes a setting.
 bool is_refusal(const Socket::Event& event);
@@ -56,6 +61,7 @@ class Connector {
     bool is_silence = false;  // see Dialer::Step
     CurveKey server;          // if connected: the server's key
     bool is_refused = false;  // if failed: see is_refusal()
+    ConnectCause cause = ConnectCause::no_answer;  // if failed
   };
   // Appends the outcomes of the searches. Never blocks.
   void turn(Mono now, std::vector<News>* out);
@@ -86,7 +92,7 @@ class Connector {
 
   void hear(Mono now);
   // Returns the reason if the attempt has failed.
-  std::optional<std::string> advance(Dialer::AttemptId id, Attempt& attempt, Mono now);
+  std::optional<ConnectFailure> advance(Dialer::AttemptId id, Attempt& attempt, Mono now);
   bool has_other_keys(Attempt& attempt, const Handshake& failed, const Socket::Event& event);
   void carry_out(Mono now, std::vector<News>* out);
   Status open(Dialer::AttemptId id, uint32_t search, const std::string& address, Mono now);

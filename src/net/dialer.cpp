@@ -175,12 +175,15 @@ void Dialer::answered(AttemptId id) {
   end(attempt.search);
 }
 
-void Dialer::failed(AttemptId id, const std::string& why, Mono now) {
+void Dialer::failed(AttemptId id, const std::string& why, Mono now, ConnectCause cause) {
   if (!attempts_.contains(id)) return;
   const Attempt attempt = take_attempt(id);
   Search& s = searches_.at(attempt.search);
   --s.running;
-  if (!why.empty()) s.trouble = (s.has_name ? "at " + attempt.address + ": " : "") + why;
+  if (!why.empty()) {
+    s.trouble = (s.has_name ? "at " + attempt.address + ": " : "") + why;
+    s.cause = cause;
+  }
   open_next(attempt.search, s, now);
 }
 
@@ -189,7 +192,9 @@ void Dialer::failed(AttemptId id, const std::string& why, Mono now) {
 bool Dialer::fail_if_out(SearchId id, Search& s) {
   if (s.running > 0 || !s.untried.empty() || (s.awaits_name && s.tried.empty())) return false;
   const bool is_silence = s.trouble.empty() && !s.tried.empty();
-  steps_.push_back({Do::failed, id, 0, why_failed(s), is_silence});
+  const bool is_unresolved = s.has_name && s.trouble.empty() && s.tried.empty();
+  const ConnectCause cause = is_unresolved ? ConnectCause::name_not_resolved : s.cause;
+  steps_.push_back({Do::failed, id, 0, why_failed(s), is_silence, cause});
   searches_.erase(id);
   return true;
 }

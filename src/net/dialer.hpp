@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "base/connect_cause.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 
@@ -48,6 +49,7 @@ class Dialer {
     AttemptId attempt = 0;
     std::string text;
     bool is_silence = false;  // for `failed`: the only cause is that no address responded
+    ConnectCause cause = ConnectCause::no_answer;  // for `failed`
   };
 
   // `search` must not be in use. The search starts at `at`. `current` is the numeric endpoint of an
@@ -61,7 +63,8 @@ class Dialer {
   void found(const std::string& name, const Result<Addresses>& addresses, Mono now);
   void progressed(AttemptId attempt, Mono at);
   void answered(AttemptId attempt);
-  void failed(AttemptId attempt, const std::string& why, Mono now);
+  void failed(AttemptId attempt, const std::string& why, Mono now,
+              ConnectCause cause = ConnectCause::no_answer);
 
   void tick(Mono now);
   Mono due() const;
@@ -90,6 +93,7 @@ class Dialer {
     size_t running = 0;
     Mono next_at;  // when to start, or to try the next address
     std::string trouble;
+    ConnectCause cause = ConnectCause::no_answer;  // of `trouble`
   };
 
   void advance(SearchId id, Search& s, Mono now);

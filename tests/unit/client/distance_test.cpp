@@ -86,7 +86,8 @@ TEST_F(Distance, AnAdminCallReportsThatItWasStillConnecting) {
   admin(s, 2, kB, now + 3 * kNsPerSecond);
   shake_hands_for(link_to(kA), 3 * kNsPerSecond);
   EXPECT_EQ(event(EventKind::admin_reply).value().data.view(), R"({"connecting":true})");
-  EXPECT_EQ(event(EventKind::admin_reply).value().data.view(), "");
+  EXPECT_EQ(event(EventKind::admin_reply).value().data.view(),
+            R"({"cause":"no_answer","reason":")" + kB + R"( does not answer"})");
 }
 
 TEST_F(Distance, TheMethodsAreFetchedWhileTheSessionOpens) {

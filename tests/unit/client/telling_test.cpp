@@ -263,7 +263,8 @@ TEST(ClientTelling, WhyThereIsNoConnectionIsToldOnceAndToThoseWhoWait) {
   w.admin(s, 1, kA, w.now + kNsPerSecond);
   w.submit(s, 2, "x", w.now + kNsPerSecond);
   w.events.clear();
-  for (int n = 0; n < 3; ++n) w.engine.link_trouble(link, "the name 'a' has no address");
+  for (int n = 0; n < 3; ++n)
+    w.engine.link_trouble(link, "the name 'a' has no address", ConnectCause::name_not_resolved);
   ASSERT_EQ(w.count_events(EventKind::state), 1u);
   const auto told = w.event(EventKind::state);
   EXPECT_EQ(told->status, RAFTCS_ERR_UNREACHABLE);
@@ -276,6 +277,8 @@ TEST(ClientTelling, WhyThereIsNoConnectionIsToldOnceAndToThoseWhoWait) {
     ++replies;
     EXPECT_EQ(e.status, RAFTCS_ERR_TIMED_OUT);
     EXPECT_NE(e.text.find(why), std::string::npos) << e.text;
+    if (e.kind != EventKind::admin_reply) continue;
+    EXPECT_EQ(e.data.view(), R"({"cause":"name_not_resolved","reason":")" + why + "\"}");
   }
   EXPECT_EQ(replies, 2);
 }

@@ -110,6 +110,19 @@ TEST_F(DialerTest, ASlowLookupIsReportedOnceAndAwaited) {
   EXPECT_EQ(steps(20'001), "open tcp://10.0.0.1:7");
 }
 
+TEST_F(DialerTest, AFailureHasACode) {
+  dialer.begin(1, "tcp://host:7", at(0));
+  steps(0);
+  dialer.found("host", Status(RAFTCS_ERR_UNREACHABLE, "unknown"), at(1));
+  dialer.tick(at(1));
+  EXPECT_EQ(dialer.take_steps().at(0).cause, ConnectCause::name_not_resolved);
+  dialer.begin(2, "tcp://10.0.0.1:7", at(1));
+  steps(1);
+  dialer.failed(1, "it speaks HTTP", at(2), ConnectCause::other_protocol);
+  dialer.tick(at(2));
+  EXPECT_EQ(dialer.take_steps().at(0).cause, ConnectCause::other_protocol);
+}
+
 TEST_F(DialerTest, AFailureReportsItsCause) {
   dialer.begin(1, "tcp://host:7", at(0));
   steps(0);

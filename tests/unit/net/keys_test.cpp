@@ -59,7 +59,10 @@ struct KeysTest : testing::Test {
     links->send(last_link, Bytes::copy("hello"));
     const auto is_down = [&] {
       for (const LinkInput& each : told) {
-        if (!each.trouble.empty()) trouble = each.trouble;
+        if (!each.trouble.empty()) {
+          trouble = each.trouble;
+          cause = each.cause;
+        }
         if (each.down && each.link == last_link) return true;
       }
       return false;
@@ -75,6 +78,7 @@ struct KeysTest : testing::Test {
   std::vector<ServerInput> received;
   std::vector<LinkInput> told;
   std::string trouble;
+  ConnectCause cause = ConnectCause::no_answer;
   uint32_t last_link = 0;
 };
 
@@ -93,6 +97,7 @@ TEST_F(KeysTest, TheKeyOfAServerIsFoundAmongSeveral) {
   EXPECT_NE(say(several), nullptr) << trouble;  // the server's key is known now
   EXPECT_EQ(say(with(client, {stranger.public_key})), nullptr);
   EXPECT_NE(trouble.find("none of the keys"), std::string::npos) << trouble;
+  EXPECT_EQ(cause, ConnectCause::key_mismatch);
 }
 
 TEST_F(KeysTest, RejectedClientsLearnTheReason) {
@@ -100,6 +105,7 @@ TEST_F(KeysTest, RejectedClientsLearnTheReason) {
   EXPECT_EQ(say(with(stranger, {server.public_key})), nullptr);
   EXPECT_NE(trouble.find("does not allow the key " + stranger.public_key.text()), std::string::npos)
       << trouble;
+  EXPECT_EQ(cause, ConnectCause::key_not_allowed);
   EXPECT_EQ(say(nullptr), nullptr);
   EXPECT_NE(trouble.find("asks for a key"), std::string::npos) << trouble;
 }

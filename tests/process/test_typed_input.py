@@ -95,7 +95,7 @@ class TypedInput(unittest.TestCase):
         error = self.refused(1, 'kv', 'put', 'a', stdin=b'x' * 2_000_000)
         self.assertRegex(error, 'has 2000[0-9]* bytes, and limits.payload_bytes .* is 1048576')
 
-    def test_an_unreachable_endpoint_is_reported_at_once(self):  # kNamesAfterMs, kTellAfterMs
+    def test_an_unreachable_endpoint_is_reported_at_once(self):  # kNamesAfterMs, kWarnAfterMs
         (port,) = support.free_ports(1)
         begun = time.monotonic()
         process = subprocess.Popen([support.CLI, '-e', f'127.0.0.1:{port}', 'kv', 'get', 'a'],

@@ -228,7 +228,6 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
     return install + "run 'raftcs member reseed " + to_string(node_.identity.node) +
            "' because the checkpoint is wrong too, and restart this member";
   }
-  // Released clients look for the first words.
   std::string replace = ". Rename a file of its plugin that can run it over the old one";
   if (is_out_of_memory(found.status))
     replace.insert(0,

@@ -16,6 +16,9 @@ class Standing {
   const std::string& name() const { return name_; }
   void update();
   bool is_refused() const { return !refused_text_.empty(); }
+  bool has_other_disk() const {
+    return name_ == "refused" && refused_as_ == wire::ContactReason::other_disk;
+  }
   // Records another node's reason for rejecting this node's frames.
   void refused(const wire::PeerContact& contact, std::string text);
 

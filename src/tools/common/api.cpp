@@ -219,15 +219,15 @@ static void wait_for_queries(raftcs::Client& client, int64_t timeout_ms) {
 
 static void wait_for_cluster(raftcs::Client& client, const std::vector<std::string>& endpoints,
                              int64_t timeout_ms, bool only_queries) {
-  Lookout lookout(client, endpoints);
+  ConnectionMonitor monitor(client, endpoints);
   try {
     if (only_queries)
       wait_for_queries(client, timeout_ms);
     else
       client.wait_connected(raftcs::Milliseconds{timeout_ms});
-    lookout.check_hope();
+    monitor.throw_if_unresolvable();
   } catch (const raftcs::Error& error) {
-    lookout.check_hope();
+    monitor.throw_if_unresolvable();
     if (error.status() == RAFTCS_ERR_SESSION_REJECTED)
       throw Denied(exit_code_of_refusal(error.status()),
                    describe(error.status(), why_rejected(client)));
@@ -293,15 +293,15 @@ void Session::open_for(const Freshness& fresh) {
 raftcs::Event Session::wait_for_answer(const std::string& what, bool stale, const Ask& ask) {
   const int64_t left_ms = std::max(timeout_ms_ - waited_ms_, std::min(timeout_ms_, kLeastMs));
   const int64_t began = mono_ms();
-  std::optional<Lookout> lookout;
-  if (!opened_ || stale) lookout.emplace(client_, endpoints_);  // nobody has been reached yet
+  std::optional<ConnectionMonitor> monitor;
+  if (!opened_ || stale) monitor.emplace(client_, endpoints_);  // nobody has been reached yet
   try {
     raftcs::Event event = ask({raftcs::Milliseconds{left_ms}, stale});
-    if (lookout) lookout->check_hope();
+    if (monitor) monitor->throw_if_unresolvable();
     waited_ms_ = event.ok() ? 0 : waited_ms_ + mono_ms() - began;
     return event;
   } catch (const raftcs::Error& refusal) {
-    if (lookout) lookout->check_hope();
+    if (monitor) monitor->throw_if_unresolvable();
     throw Failure(exit_code_of_refusal(refusal.status()), what + ": " + refusal.what());
   }
 }

@@ -1,4 +1,4 @@
-// connection_monitor.cpp: see connection_monitor.hpp.
+// connection_monitor.cpp: probes the endpoints with the verb "status" while a client waits.
 #include "common/connection_monitor.hpp"
 
 #include <arpa/inet.h>
@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdio>
 #include <system_error>
+#include <utility>
 
 #include "common/api.hpp"
 
@@ -15,13 +16,12 @@ namespace tools {
 namespace {
 
 constexpr int64_t kNamesAfterMs = 300;  // time for the library to resolve them
-constexpr int64_t kTellAfterMs = 1'000;
-constexpr size_t kAskedMax = 8;
-// The start of the library's message for a name that does not resolve.
-constexpr const char* kNoName = "the name '";
-constexpr const char* kNotResolved = "' cannot be resolved";
+constexpr int64_t kNameProbeMs = 100;
+constexpr int64_t kWarnAfterMs = 1'000;
+constexpr int64_t kWarningProbeMs = 300;
+constexpr size_t kProbedEndpointsMax = 8;
 
-bool is_name(const std::string& endpoint) {
+bool has_host_name(const std::string& endpoint) {
   std::string host = endpoint.substr(endpoint.find("://") + 3);
   host.resize(std::min(host.rfind(':'), host.size()));
   in_addr address{};
@@ -32,14 +32,24 @@ bool is_connected(const raftcs::Client& client) {
   return client.info().state == RAFTCS_CLIENT_CONNECTED;
 }
 
+bool is_unresolved(const NoAnswer& probe) {
+  return probe.cause == NoAnswer::Cause::name_not_resolved;
+}
+
+std::string join_reasons(const std::vector<NoAnswer>& probes) {
+  std::string text;
+  for (const NoAnswer& probe : probes) text.append(text.empty() ? "" : "; ").append(probe.reason);
+  return text;
+}
+
 }  // namespace
 
-Lookout::Lookout(raftcs::Client& client, std::vector<std::string> endpoints)
+ConnectionMonitor::ConnectionMonitor(raftcs::Client& client, std::vector<std::string> endpoints)
     : client_(client), endpoints_(std::move(endpoints)) {
   try {
     thread_ = std::thread([this] {
       try {
-        run();
+        monitor();
       } catch (const std::exception&) {  // the warning is optional
       }
     });
@@ -47,62 +57,69 @@ Lookout::Lookout(raftcs::Client& client, std::vector<std::string> endpoints)
   }
 }
 
-Lookout::~Lookout() { end(); }
+ConnectionMonitor::~ConnectionMonitor() { stop(); }
 
-void Lookout::end() {
+void ConnectionMonitor::throw_if_unresolvable() {
+  stop();
+  if (why_closed_) throw Failure(kUnavailable, *why_closed_);
+}
+
+void ConnectionMonitor::stop() {
   {
-    std::lock_guard hold(lock_);
-    ending_ = true;
-    changed_.notify_all();
+    std::lock_guard hold(mutex_);
+    is_stopped_ = true;
+    stopped_.notify_all();
   }
   if (thread_.joinable()) thread_.join();
 }
 
-void Lookout::check_hope() {
-  end();
-  if (!unresolvable_reason_.empty()) throw Failure(kUnavailable, unresolvable_reason_);
+bool ConnectionMonitor::sleep_unless_stopped(int64_t duration_ms) {
+  std::unique_lock hold(mutex_);
+  return !stopped_.wait_for(hold, std::chrono::milliseconds(duration_ms),
+                            [this] { return is_stopped_; });
 }
 
-// Returns false if the monitor must stop.
-bool Lookout::wait(int64_t ms) {
-  std::unique_lock hold(lock_);
-  return !changed_.wait_for(hold, std::chrono::milliseconds(ms), [&] { return ending_; });
+bool ConnectionMonitor::is_stopped() {
+  std::lock_guard hold(mutex_);
+  return is_stopped_;
 }
 
-std::vector<std::string> Lookout::find_silent(int64_t each_ms) {
-  std::vector<std::string> silent;
-  for (size_t i = 0; i < std::min(endpoints_.size(), kAskedMax) && wait(0); ++i) {
-    const raftcs::Event event =
-        client_.admin_event("status", "{}", endpoints_[i], {raftcs::Milliseconds{each_ms}});
-    if (was_still_connecting(event)) return {};  // the cluster is too far for these short probes
-    if (event.status() != RAFTCS_ERR_TIMED_OUT) continue;
-    if (event.outcome() == raftcs::Outcome::kUnknown) return {};  // it is connected, but far
-    const size_t address = event.text().find(endpoints_[i]);  // skips the text about the deadline
-    silent.push_back(address == std::string::npos ? endpoints_[i] + " does not answer"
-                                                  : std::string(event.text().substr(address)));
+void ConnectionMonitor::monitor() {
+  if (!sleep_unless_stopped(kNamesAfterMs) || close_if_unresolvable()) return;
+  if (sleep_unless_stopped(kWarnAfterMs - kNamesAfterMs)) warn_of_unreachable();
+}
+
+bool ConnectionMonitor::close_if_unresolvable() {
+  if (!std::ranges::all_of(endpoints_, has_host_name) || is_connected(client_)) return false;
+  const std::vector<NoAnswer> probes = probe_endpoints(kNameProbeMs);
+  if (probes.size() < endpoints_.size() || !std::ranges::all_of(probes, is_unresolved))
+    return false;
+  std::lock_guard hold(mutex_);
+  if (is_stopped_) return false;  // the command no longer waits, and may still use the client
+  why_closed_ = join_reasons(probes);
+  client_.close();
+  return true;
+}
+
+void ConnectionMonitor::warn_of_unreachable() {
+  if (is_connected(client_)) return;
+  const std::vector<NoAnswer> probes = probe_endpoints(kWarningProbeMs);
+  if (probes.empty() || is_stopped() || is_connected(client_)) return;
+  std::fprintf(stderr, "raftcs: %s; still trying\n", join_reasons(probes).c_str());
+}
+
+std::vector<NoAnswer> ConnectionMonitor::probe_endpoints(int64_t timeout_ms) {
+  std::vector<NoAnswer> probes;
+  for (size_t i = 0; i < std::min(endpoints_.size(), kProbedEndpointsMax) && !is_stopped(); ++i) {
+    const raftcs::Event reply =
+        client_.admin_event("status", "{}", endpoints_[i], {raftcs::Milliseconds{timeout_ms}});
+    if (reply.status() != RAFTCS_ERR_TIMED_OUT) continue;
+    // A server that is in its handshake, or has got the call, is only too far for a short probe.
+    if (was_still_connecting(reply) || reply.outcome() == raftcs::Outcome::kUnknown) return {};
+    probes.push_back(parse_no_answer(reply.data())
+                         .value_or(NoAnswer{.reason = endpoints_[i] + " does not answer"}));
   }
-  return silent;
-}
-
-void Lookout::run() {
-  if (!wait(kNamesAfterMs)) return;
-  if (std::all_of(endpoints_.begin(), endpoints_.end(), is_name) && !is_connected(client_)) {
-    const std::vector<std::string> silent = find_silent(kNamesAfterMs / 3);
-    const bool none = std::all_of(silent.begin(), silent.end(), [](const std::string& why) {
-      return why.find(kNoName) != std::string::npos && why.find(kNotResolved) != std::string::npos;
-    });
-    if (none && silent.size() == endpoints_.size()) {
-      std::lock_guard hold(lock_);
-      if (ending_) return;
-      unresolvable_reason_ = join(silent, "; ");
-      client_.close();
-      return;
-    }
-  }
-  if (!wait(kTellAfterMs - kNamesAfterMs) || is_connected(client_)) return;
-  const std::vector<std::string> silent = find_silent(kNamesAfterMs);
-  if (silent.empty() || !wait(0) || is_connected(client_)) return;
-  std::fprintf(stderr, "raftcs: %s; still trying\n", join(silent, "; ").c_str());
+  return probes;
 }
 
 }  // namespace tools

@@ -9,38 +9,46 @@
 
 #include <condition_variable>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "common/no_answer.hpp"
 #include "raftcs.hpp"
 
 namespace tools {
 
-class Lookout {
+class ConnectionMonitor {
  public:
-  // Requires: the client outlives it.
-  Lookout(raftcs::Client& client, std::vector<std::string> endpoints);
-  ~Lookout();
-  Lookout(const Lookout&) = delete;
-  Lookout& operator=(const Lookout&) = delete;
+  // Requires: the client outlives the monitor.
+  ConnectionMonitor(raftcs::Client& client, std::vector<std::string> endpoints);
+  ~ConnectionMonitor();
+  ConnectionMonitor(const ConnectionMonitor&) = delete;
+  ConnectionMonitor& operator=(const ConnectionMonitor&) = delete;
 
-  // Stops the monitor. Throws Failure(kUnavailable) with the reason if it has closed the client.
-  void check_hope();
+  // Stops the monitor. Throws Failure(kUnavailable) if it has closed the client.
+  void throw_if_unresolvable();
 
  private:
-  void end();
-  void run();
-  bool wait(int64_t ms);
-  // A sentence for each address that does not answer.
-  std::vector<std::string> find_silent(int64_t each_ms);
+  void stop();
+  // Returns false as soon as the monitor is stopped.
+  bool sleep_unless_stopped(int64_t duration_ms);
+  bool is_stopped();
+
+  // These run on the monitor's thread.
+  void monitor();
+  bool close_if_unresolvable();
+  void warn_of_unreachable();
+  // Returns the endpoints that do not answer, or none if the cluster is merely distant.
+  std::vector<NoAnswer> probe_endpoints(int64_t timeout_ms);
 
   raftcs::Client& client_;
   const std::vector<std::string> endpoints_;
-  std::mutex lock_;
-  std::condition_variable changed_;
-  bool ending_ = false;
-  std::string unresolvable_reason_;
+  std::mutex mutex_;
+  std::condition_variable stopped_;
+  bool is_stopped_ = false;
+  std::optional<std::string> why_closed_;  // read only after the thread has ended
   std::thread thread_;
 };
 

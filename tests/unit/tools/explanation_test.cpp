@@ -34,13 +34,18 @@ std::vector<NodeAnswer> cluster() {
   return nodes;
 }
 
-void trouble(NodeAnswer& node, const char* kind, int level, const char* text) {
-  node.status["troubles"].push_back({{"kind", kind}, {"level", level}, {"text", text}});
+using Cause = NoAnswer::Cause;
+
+void trouble(NodeAnswer& node, const char* kind, int level, const char* text,
+             const char* cause = "") {
+  node.status["troubles"].push_back(
+      {{"kind", kind}, {"level", level}, {"text", text}, {"cause", cause}});
 }
 
-void silence(NodeAnswer& node, const std::string& why = "does not answer") {
-  node = {node.endpoint, false, "TIMED_OUT: the deadline has passed; " + node.endpoint + " " + why,
-          Json::object(), false};
+void silence(NodeAnswer& node, const std::string& why = "does not answer",
+             Cause cause = Cause::no_answer) {
+  node = {node.endpoint, false, "TIMED_OUT", Json::object(), false};
+  node.no_answer = NoAnswer{cause, node.endpoint + " " + why};
 }
 
 bool says(const Explanation& e, const std::string& part) {
@@ -68,40 +73,47 @@ TEST(Explanation, ReportsAHealthyCluster) {
 
 TEST(Explanation, SuggestsARemedyWhenNoServerAnswers) {
   struct Case {
-    const char* why;
+    Cause cause;
     const char* command;
     const char* where;
   };
   const Case cases[] = {
-      {"does not answer", "systemctl start raftcs-server", "tcp://127.0.0.1:7001"},
-      {"cannot be reached: the server asks for a key: set security.key and "
-       "security.server_keys",
-       "raftcs --key FILE --server-key FILE,... status", ""},
-      {"cannot be reached: the server does not allow the key K: its security.allow has no "
-       "line for it",
-       "systemctl reload raftcs-server  # after a line for this key", "tcp://127.0.0.1:7001"},
-      {"cannot be reached: the name '127.0.0.1' cannot be resolved: it has no address",
-       "getent hosts 127.0.0.1", ""},
+      {Cause::no_answer, "systemctl start raftcs-server", "tcp://127.0.0.1:7001"},
+      {Cause::key_mismatch, "raftcs --key FILE --server-key FILE,... status", ""},
+      {Cause::handshake_aborted, "raftcs --key FILE --server-key FILE,... status", ""},
+      {Cause::key_not_allowed, "systemctl reload raftcs-server  # after a line for this key",
+       "tcp://127.0.0.1:7001"},
+      {Cause::name_not_resolved, "getent hosts 127.0.0.1", ""},
+      {Cause::other_protocol, "ss -ltnp", "tcp://127.0.0.1:7001"},
   };
   for (const Case& each : cases) {
     auto nodes = cluster();
-    for (NodeAnswer& node : nodes) silence(node, each.why);
+    for (NodeAnswer& node : nodes) silence(node, "in any words", each.cause);
     for (const Explanation& e :
          {why_no_leader(facts_of(nodes)), why_member_lags(facts_of(nodes), 2),
           what_is_wrong(facts_of(nodes))}) {
       EXPECT_EQ(e.answer, "no server is reachable: 3 of 3 addresses give no answer");
-      EXPECT_EQ(e.facts.front(), address(1) + " " + each.why);
+      EXPECT_EQ(e.facts.front(), address(1) + " in any words");
       EXPECT_EQ(e.command, each.command);
       EXPECT_EQ(e.where, each.where);
     }
   }
 }
 
+TEST(Explanation, SuspectsNoKeyWhileOtherServersAnswer) {
+  auto nodes = cluster();
+  nodes[0].status["peers"][1]["silent_ms"] = 12'000;
+  silence(nodes[2], "perhaps asks for a key", Cause::handshake_aborted);
+  const Explanation e = why_member_lags(facts_of(nodes), 3);
+  EXPECT_TRUE(says(e, "the server aborted the handshake")) << all_of(e);
+  EXPECT_EQ(e.command, "systemctl start raftcs-server");
+}
+
 TEST(Explanation, ForcesANewClusterOnlyIfAMajorityHasLostItsData) {
   auto nodes = cluster();
   for (NodeAnswer& node : nodes)
     node.status.update({{"role", "follower"}, {"leader", 0}, {"quorum", false}});
-  trouble(nodes[0], "standing", 2, "node 1 is known with another disk");
+  trouble(nodes[0], "standing", 2, "node 1 is known with another disk", "other_disk");
   EXPECT_TRUE(why_no_leader(facts_of(nodes)).command.starts_with("nc -vz"));
   nodes[1].status["standing"] = "healing";
   EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "raftcs force-new-cluster --data DIR");
@@ -234,7 +246,7 @@ TEST(Explanation, ReportsHaltedAndStalledStateMachines) {
     auto nodes = cluster();
     nodes[0].status["serving"] = false;
     nodes[0].status["applied"] = 4'900;
-    trouble(nodes[0], kind, 2, "no plugin has the type x");
+    trouble(nodes[0], kind, 2, "no plugin has the type x", "plugin_unavailable");
     const Explanation e = why_session_waits(facts_of(nodes));
     EXPECT_EQ(e.answer, "sessions wait: member 1 leads in term 4, but does not serve yet");
     EXPECT_EQ(e.facts[0], "it has applied 4900 of 5000 entries, 0 in the last second");
@@ -242,22 +254,25 @@ TEST(Explanation, ReportsHaltedAndStalledStateMachines) {
     EXPECT_FALSE(e.command.empty());
   }
   auto nodes = cluster();
-  trouble(nodes[2], "halted", 2, "no plugin has the type x");
+  trouble(nodes[2], "halted", 2, "no plugin has the type x", "plugin_unavailable");
   nodes[2].status["applied"] = 1'000;
   const Explanation e = why_member_lags(facts_of(nodes), 3);
   EXPECT_EQ(e.command, "mv PLUGIN.so PLUGINS_DIRECTORY/");
   EXPECT_TRUE(says(e, "4000 entries wait for its state machines")) << all_of(e);
 
   auto in_doubt = cluster();
-  trouble(in_doubt[2], "halted", 2, "it threw; replace the plugin and restart this node");
+  trouble(in_doubt[2], "halted", 2, "it threw", "plugin_failed");
   EXPECT_EQ(why_member_lags(facts_of(in_doubt), 3).command,
             "mv PLUGIN.so PLUGINS_DIRECTORY/ && systemctl restart raftcs-server");
 
   auto went_back = cluster();
-  trouble(went_back[2], "halted", 2,
-          "entry 9 has an operation at byte 0 that this release of raftcs does not understand");
+  trouble(went_back[2], "halted", 2, "entry 9 has an unknown operation", "version_mismatch");
   EXPECT_EQ(why_member_lags(facts_of(went_back), 3).command,
-            "apt install raftcs-server  # the release that the others run");
+            "apt install raftcs-server  # or the plugin: the version that the others run");
+
+  auto without_cause = cluster();  // as a server of 0.9 reports it
+  trouble(without_cause[2], "halted", 2, "upgrade this node");
+  EXPECT_EQ(why_member_lags(facts_of(without_cause), 3).command.find("PLUGIN"), std::string::npos);
 }
 
 TEST(Explanation, ReportsTheSessionLimit) {
@@ -408,7 +423,8 @@ TEST(Explanation, ReportsAMemberThatLostItsDisk) {
   nodes[0].status["peers"][1]["silent_ms"] = 12'000;
   trouble(nodes[2], "standing", 2,
           "node 1 refuses this one: member 3 is known with another disk; if the old one is lost: "
-          "raftcs member replace 3 3");
+          "raftcs member replace 3 3",
+          "other_disk");
   const Explanation e = why_member_lags(facts_of(nodes), 3);
   EXPECT_EQ(e.facts[1], "it is running, but the others reject its messages");
   EXPECT_TRUE(says(e, "known with another disk")) << all_of(e);

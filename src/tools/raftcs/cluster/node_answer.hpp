@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <vector>
+
+#include "common/no_answer.hpp"
 
 namespace tools {
 
@@ -18,6 +21,7 @@ struct NodeAnswer {
   bool relayed = false;        // reachable, but only through another member
   bool is_denied = false;      // it runs, but does not show its status to this key
   bool is_connecting = false;  // it has not answered yet, but its handshake progresses
+  std::optional<NoAnswer> no_answer{};  // if `error` is a timeout with a known cause
 };
 
 // The lowest feature level that is supported. Only a leader of release 0.9 serves below it.

@@ -31,6 +31,7 @@ std::vector<NodeAnswer> ask_once(Session& session, const std::vector<std::string
       node.status = Json::object();
       node.is_denied = event.status() == RAFTCS_ERR_PERMISSION_DENIED;
       node.is_connecting = was_still_connecting(event);
+      node.no_answer = parse_no_answer(event.data());
       node.error = describe(event.status(), event.text());
     };
     try {
@@ -87,6 +88,7 @@ void ask_through_others(Session& session, int64_t timeout_ms, std::vector<NodeAn
   std::erase_if(*nodes, [&](const NodeAnswer& node) {
     if (node.reachable || node.endpoint != relayed.endpoint) return false;
     relayed.error = node.error;
+    relayed.no_answer = node.no_answer;
     return true;
   });
   nodes->push_back(std::move(relayed));

@@ -21,27 +21,27 @@ constexpr const char* kInstallActive =
 constexpr const char* kRestoreActive =
     "install ACTIVE_FILE PLUGINS_DIRECTORY/  # after its modules, if it has any";
 constexpr const char* kAddMemory = "systemctl restart raftcs-server  # with a higher memory limit";
-constexpr std::string_view kOtherDisk = "is known with another disk";
+constexpr std::string_view kOtherDisk = "other_disk";
 
 struct Remedy {
   std::string_view kind;          // a fault's kind, or the code of a service's fault
   const char* there;              // a command to run on the member's machine
   const char* here;               // otherwise a raftcs subcommand; N is the member's id
-  std::string_view only_if = {};  // applies only if the fault's text contains this
+  std::string_view cause = {};    // applies only to this cause; empty: to any
 };
 // Faults that are not listed either give advice in their own text or clear by themselves.
 constexpr Remedy kRemedies[] = {
     {"no_space", "df -h", nullptr},
-    {"halted", "apt install raftcs-server  # the release that the others run", nullptr,
-     "this release of raftcs does not understand"},
+    {"halted", "apt install raftcs-server  # or the plugin: the version that the others run",
+     nullptr, "version_mismatch"},
     {"halted", "mv PLUGIN.so PLUGINS_DIRECTORY/ && systemctl restart raftcs-server", nullptr,
-     "replace the plugin and restart"},
-    {"halted", kReplacePlugin, nullptr},
+     "plugin_failed"},
+    {"halted", kReplacePlugin, nullptr, "plugin_unavailable"},
     {"stalled", kRestart, nullptr},
     {"failed", kRestart, nullptr},
     {"contradicted", "raftcs force-new-cluster --data DIR", nullptr},
     {"quarantined", nullptr, "member reseed N"},
-    {"engine_corrupt", nullptr, "member reseed N", "member reseed"},
+    {"engine_corrupt", nullptr, "member reseed N"},
     {"diverged", nullptr, "plugin list --here"},
     {"call_failed", kReplacePlugin, nullptr},
     {"process_crashed", kReplacePlugin, nullptr},
@@ -68,24 +68,6 @@ constexpr Remedy kRemedies[] = {
     {"standing", nullptr, "member replace N N", kOtherDisk},
 };
 
-constexpr std::string_view kDeadline = "the deadline has passed; ";
-constexpr std::string_view kGuess = "; perhaps it asks for a key";
-
-struct Silence {
-  std::string_view says;  // a phrase in the library's message
-  const char* command;
-  bool is_here;  // whether the command runs on this machine rather than the server's
-};
-constexpr Silence kSilences[] = {
-    {"security.allow has no line", "systemctl reload raftcs-server  # after a line for this key",
-     false},
-    {"PERMISSION_DENIED", "systemctl reload raftcs-server  # after the role `read` for this key",
-     false},
-    {"security.", "raftcs --key FILE --server-key FILE,... status", true},
-    {"cannot be resolved", "getent hosts NAME", true},
-    {"another protocol", "ss -ltnp", false},
-};
-
 bool is_caused_by_index(const NodeAnswer& node, const NodeFault& fault) {
   if (fault.code != "deployment_refused" && fault.code != "plugin_unavailable")
     return fault.code == "index_failed";
@@ -108,6 +90,11 @@ std::string bare(const std::string& endpoint) {
   return endpoint.starts_with("tcp://") ? endpoint.substr(6) : endpoint;
 }
 
+std::string host_name_of(const std::string& endpoint) {
+  const std::string address = bare(endpoint);
+  return address.substr(0, address.rfind(':'));
+}
+
 }  // namespace
 
 std::vector<NodeFault> faults_of(const NodeAnswer& node) {
@@ -121,7 +108,8 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
                           .code = field_or<std::string>(each, "code", ""),
                           .is_out_of_memory = field_or(each, "out_of_memory", false),
                           .service = field_or<std::string>(each, "service", ""),
-                          .is_resource_limit = field_or(each, "resource_limit", false)});
+                          .is_resource_limit = field_or(each, "resource_limit", false),
+                          .cause = field_or<std::string>(each, "cause", "")});
     for (NodeFault& fault : troubles) fault.is_of_index = is_caused_by_index(node, fault);
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
@@ -133,7 +121,7 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
 bool has_lost_data(const NodeAnswer& node) {
   if (field_or<std::string>(node.status, "standing", "") == "healing") return true;
   return std::ranges::any_of(faults_of(node), [](const NodeFault& fault) {
-    return fault.kind == "standing" && fault.text.find(kOtherDisk) != std::string::npos;
+    return fault.kind == "standing" && fault.cause == kOtherDisk;
   });
 }
 
@@ -170,7 +158,7 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
   if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;
-    if (trouble.text.find(remedy.only_if) == std::string::npos) continue;
+    if (!remedy.cause.empty() && remedy.cause != trouble.cause) continue;
     if (remedy.there != nullptr)
       return suggest(explanation, remedy.there, "member " + std::to_string(member));
     std::string rest = remedy.here;
@@ -181,26 +169,35 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
 }
 
 std::string cause_of(const NodeAnswer& silent, Others others) {
-  std::string cause = silent.error;
-  const size_t at = cause.find(kDeadline);
-  cause = at == std::string::npos ? silent.endpoint + ": " + cause
-                                  : cause.substr(at + kDeadline.size());
-  if (others == Others::answer) cause.resize(std::min(cause.find(kGuess), cause.size()));
-  return cause;
+  if (!silent.no_answer) return silent.endpoint + ": " + silent.error;
+  // The library's reason guesses that a key is missing, which the other servers disprove.
+  if (silent.no_answer->cause == NoAnswer::Cause::handshake_aborted && others == Others::answer)
+    return silent.endpoint + " cannot be reached: the server aborted the handshake";
+  return silent.no_answer->reason;
 }
 
 void suggest_for_silence(Explanation& explanation, const NodeAnswer& silent, Others others,
                          const std::string& where) {
-  const std::string cause = cause_of(silent, others);
-  for (const Silence& each : kSilences) {
-    if (cause.find(each.says) == std::string::npos) continue;
-    std::string command = each.command;
-    if (const size_t name = command.find("NAME"); name != std::string::npos) {
-      std::string host = bare(silent.endpoint);
-      host.resize(std::min(host.rfind(':'), host.size()));
-      command.replace(name, 4, host);
-    }
-    return suggest(explanation, command, each.is_here ? std::string() : where);
+  using Cause = NoAnswer::Cause;
+  constexpr const char* kUseKeys = "raftcs --key FILE --server-key FILE,... status";
+  if (silent.is_denied)
+    return suggest(explanation,
+                   "systemctl reload raftcs-server  # after the role `read` for this key", where);
+  switch (silent.no_answer ? silent.no_answer->cause : Cause::no_answer) {
+    case Cause::name_not_resolved:
+      return suggest(explanation, "getent hosts " + host_name_of(silent.endpoint));
+    case Cause::key_not_allowed:
+      return suggest(explanation, "systemctl reload raftcs-server  # after a line for this key",
+                     where);
+    case Cause::key_mismatch:
+      return suggest(explanation, kUseKeys);
+    case Cause::handshake_aborted:
+      if (others == Others::silent) return suggest(explanation, kUseKeys);
+      break;
+    case Cause::other_protocol:
+      return suggest(explanation, "ss -ltnp", where);
+    case Cause::no_answer:
+      break;
   }
   suggest(explanation, kStart, where);
 }

@@ -18,6 +18,7 @@ struct NodeFault {
   std::string service{};  // that has the fault, if any
   bool is_of_index = false;
   bool is_resource_limit = false;
+  std::string cause{};  // tells faults of one kind apart; servers of 0.9 leave it empty
 };
 // Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);
@@ -33,8 +34,8 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
 void suggest_for(Explanation& explanation, const NodeFault& trouble, const ClusterView& view,
                  uint64_t member);
 
-// Why an endpoint did not answer, without the text about the deadline, and the remedy. Keys are
-// suspected only if no other server answers.
+// Why an endpoint did not answer, and the remedy. Keys are suspected only if no other server
+// answers.
 enum class Others { silent, answer };
 std::string cause_of(const NodeAnswer& silent, Others others);
 void suggest_for_silence(Explanation& explanation, const NodeAnswer& silent, Others others,

@@ -39,6 +39,7 @@ TEST_F(MembershipTest, MB_08_AWipedNodeCountsForNothingUntilItIsAdmittedAnew) {
   EXPECT_GT(status(lead)["counters"]["foreign_peer_frames"].get<uint64_t>(), 0u);
   EXPECT_EQ(standing(lost), "refused") << "although it hears the leader";
   EXPECT_NE(status(lost)["health"].get<std::string>().find("another disk"), std::string::npos);
+  EXPECT_NE(status(lost)["troubles"].dump().find(R"("cause":"other_disk")"), std::string::npos);
   must({replace(lost, lost)});
   c().run(kNsPerSecond);
   EXPECT_EQ(voters().size(), 3u);

@@ -164,11 +164,11 @@ void Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outc
   leave_link(calls_.take(&s.calls, slot), correlation, {});
 }
 
-static std::string no_answer_json(const PendingCall& c) {
+std::string Admins::no_answer_json(const PendingCall& c) {
   const ConnectCause cause =
       c.stage == Stage::sent ? ConnectCause::no_answer : c.admin->route.failure_cause();
   std::string json = std::string(R"({"cause":")") + name_of_cause(cause) + R"(","reason":)";
-  append_json_text(&json, Admins::why_no_answer(c));
+  append_json_text(&json, why_no_answer(c));
   return json + "}";
 }
 

@@ -42,6 +42,7 @@ class Admins {
   void relay_ended(const Link& link);
 
  private:
+  static std::string no_answer_json(const PendingCall& c);
   Session& session(SessionHandle handle) const { return *sessions_[handle - 1]; }
   template <class Visit>
   void for_each_on(const Link& link, Visit&& visit);

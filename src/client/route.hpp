@@ -56,7 +56,7 @@ class Route {
   uint64_t turn_;                   // round robin
   std::vector<std::string> tried_;  // addresses already tried in this round
   bool leader_next_ = true;         // the next choice prefers the presumed leader
-  Way detour_;  // the last relay that worked; it may be the only reachable member
+  Way detour_;                // the last relay that worked; it may be the only reachable member
   std::string failure_text_;  // empty: no reason is known
   ConnectCause failure_cause_ = ConnectCause::no_answer;
 };

@@ -31,11 +31,11 @@ bool Session::is_own_address(const std::string& address) const {
 
 void Session::hold(Mono* until, uint64_t retry_after_ms, Random& random, Mono now) {
   ++counters.busy;
-  const DurationNs told = retry_after(retry_after_ms);
+  const DurationNs hint_ns = retry_after(retry_after_ms);
   if (*until == Mono::never()) {
-    *until = now + std::max(pause.next(random), random.at_least(told));
+    *until = now + std::max(pause.next(random), random.at_least(hint_ns));
   } else {
-    *until = std::max(*until, now + told);  // a further rejection of the same batch
+    *until = std::max(*until, now + hint_ns);  // a further rejection of the same batch
   }
 }
 

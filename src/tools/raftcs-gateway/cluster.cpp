@@ -68,10 +68,9 @@ void Cluster::wait_for_events() {
 
 void Cluster::ask(std::string service, Message message, std::string name, Done done,
                   Clock::time_point deadline, Lease session) {
-  send(std::make_shared<Request>(Request{std::move(service), std::move(message), std::move(name),
-                                         std::move(done),
-                                         std::min(deadline, Clock::now() + timeout_),
-                                         std::move(session)}));
+  send(std::make_shared<Request>(
+      Request{std::move(service), std::move(message), std::move(name), std::move(done),
+              std::min(deadline, Clock::now() + timeout_), std::move(session)}));
 }
 
 std::variant<Cluster::Lease, Answer> Cluster::lease_session(const Grant* token,

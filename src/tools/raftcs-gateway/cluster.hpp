@@ -98,7 +98,7 @@ class Cluster {
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
   std::map<std::string, raftcs::Client> service_clients_;  // see isolate()
-  std::string isolation_failure_;  // as last logged
+  std::string isolation_failure_;                          // as last logged
   std::optional<WatchClient> watch_client_;
   TokenSessions<raftcs::Client> token_sessions_;
   std::vector<Lease> closing_;

@@ -64,10 +64,10 @@ TEST(Explanation, ReportsAHealthyCluster) {
   Facts facts = facts_of(cluster());
   facts.session_try = SessionTry{true, 12, "", ""};
   const Explanation e = what_is_wrong(facts);
-  EXPECT_TRUE(e.is_well);
+  EXPECT_TRUE(e.is_healthy);
   EXPECT_EQ(e.answer, "nothing is wrong: there is a leader: member 1 leads in term 4 and serves");
   EXPECT_TRUE(e.facts.empty() && e.command.empty()) << all_of(e);
-  EXPECT_TRUE(why_member_lags(facts, 3).is_well);
+  EXPECT_TRUE(why_member_lags(facts, 3).is_healthy);
   EXPECT_EQ(why_session_waits(facts).answer, "nothing blocks sessions: a new one opened in 12 ms");
 }
 
@@ -152,7 +152,7 @@ TEST(Explanation, ReportsALeaderThatIsReachedThroughARelay) {
   nodes[0].relayed = true;
   nodes[0].error = "does not answer";
   for (const Explanation& e : {why_no_leader(facts_of(nodes)), what_is_wrong(facts_of(nodes))}) {
-    EXPECT_TRUE(e.is_well);
+    EXPECT_TRUE(e.is_healthy);
     EXPECT_EQ(
         e.answer,
         "there is a leader: member 1 leads in term 4 and serves, and commands from here reach "
@@ -203,7 +203,7 @@ TEST(Explanation, NamesFollowersThatCannotConnect) {
   auto nodes = cluster();
   nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 9'000}, {"why", ""}}};
   const Explanation e = what_is_wrong(facts_of(nodes));
-  EXPECT_FALSE(e.is_well);
+  EXPECT_FALSE(e.is_healthy);
   EXPECT_TRUE(says(e, "member 2 cannot connect to member 3 at tcp://10.0.0.3:7101")) << all_of(e);
   EXPECT_EQ(e.command, "nc -vz 10.0.0.3 7101");
 }
@@ -215,7 +215,7 @@ TEST(Explanation, ReportsAnotherClusterAtAnAddress) {
   nodes[2].status["leader"] = 3;
   for (const Explanation& e : {why_no_leader(facts_of(nodes)), what_is_wrong(facts_of(nodes)),
                                why_member_lags(facts_of(nodes), 3)}) {
-    EXPECT_FALSE(e.is_well);
+    EXPECT_FALSE(e.is_healthy);
     EXPECT_TRUE(says(e, "3 at tcp://127.0.0.1:7003 is of another cluster than 1 at")) << all_of(e);
     EXPECT_EQ(e.where, address(3));
   }
@@ -237,7 +237,7 @@ TEST(Explanation, ReportsFullDisks) {
 
   auto one_of_three = cluster();
   trouble(one_of_three[2], "no_space", 2, "/data has 5 bytes free");
-  EXPECT_TRUE(why_session_waits(facts_of(one_of_three)).is_well);
+  EXPECT_TRUE(why_session_waits(facts_of(one_of_three)).is_healthy);
   EXPECT_EQ(what_is_wrong(facts_of(one_of_three)).where, "member 3");
 }
 
@@ -294,7 +294,7 @@ TEST(Explanation, AnAttemptShortenedByTheTimeoutIsNotAFault) {
   for (const char* status : {"", "UNREACHABLE"}) {
     facts.session_try = SessionTry{false, 655, status, "", true};
     for (const Explanation& e : {what_is_wrong(facts), why_session_waits(facts)}) {
-      EXPECT_TRUE(e.is_well) << all_of(e);
+      EXPECT_TRUE(e.is_healthy) << all_of(e);
       EXPECT_TRUE(says(e, "--timeout left 655 ms to open a session")) << all_of(e);
     }
     EXPECT_EQ(why_session_waits(facts).answer, "nothing on the servers blocks sessions");
@@ -303,7 +303,7 @@ TEST(Explanation, AnAttemptShortenedByTheTimeoutIsNotAFault) {
   }
   facts.session_try = SessionTry{false, 655, "RESOURCE_LIMIT", "too many sessions", true};
   EXPECT_TRUE(says(what_is_wrong(facts), "not opened in 655 ms: RESOURCE_LIMIT"));
-  EXPECT_FALSE(what_is_wrong(facts).is_well);
+  EXPECT_FALSE(what_is_wrong(facts).is_healthy);
 }
 
 TEST(Explanation, ReportsASessionWithoutItsClient) {
@@ -353,7 +353,7 @@ TEST(Explanation, ReportsAMemberWithASlowDisk) {  // kSlowTimes, kSlowUs
   auto nodes = cluster();
   nodes[0].status["store_us"] = 1'200;
   nodes[0].status["peers"][1]["store_us"] = 9'000;
-  EXPECT_TRUE(why_member_lags(facts_of(nodes), 3).is_well);
+  EXPECT_TRUE(why_member_lags(facts_of(nodes), 3).is_healthy);
   nodes[0].status["peers"][1]["store_us"] = 90'000;
   const Explanation e = why_member_lags(facts_of(nodes), 3);
   EXPECT_EQ(e.facts[0], "it takes 90 ms to store an entry, and the leader 1.2 ms");
@@ -374,11 +374,11 @@ TEST(Explanation, ReportsTheProgressOfAStateFileTransfer) {
   trouble(nodes[2], "service", 2, "service 'shop' cannot go on here: its state files come");
   for (const Explanation& e :
        {why_member_lags(facts_of(nodes), 3), what_is_wrong(facts_of(nodes))}) {
-    EXPECT_FALSE(e.is_well);
+    EXPECT_FALSE(e.is_healthy);
     EXPECT_EQ(e.answer, "member 3 is fetching the state files of service shop: 1.2 of 5.0 GB");
     EXPECT_EQ(e.command, "") << all_of(e);
   }
-  EXPECT_TRUE(why_member_lags(facts_of(nodes), 1).is_well);
+  EXPECT_TRUE(why_member_lags(facts_of(nodes), 1).is_healthy);
   silence(nodes[2]);  // then the sender reports the progress
   files(1, copy("to", 3, 4'100'000, 12'000'000));
   EXPECT_EQ(why_member_lags(facts_of(nodes), 3).answer,
@@ -447,7 +447,7 @@ TEST(Explanation, AMemberThatIsDownIsNotSlow) {
 TEST(Explanation, UsesTheMembersOwnProgressUnderANewLeader) {
   auto nodes = cluster();
   nodes[0].status["peers"][1]["match"] = 0;
-  EXPECT_TRUE(why_member_lags(facts_of(nodes), 3).is_well);
+  EXPECT_TRUE(why_member_lags(facts_of(nodes), 3).is_healthy);
   nodes[2].status["commit"] = nodes[2].status["applied"] = 3'000;
   EXPECT_TRUE(says(why_member_lags(facts_of(nodes), 3), "it lacks 2000 of 5000 entries"));
 }
@@ -461,7 +461,7 @@ TEST(Explanation, ReportsDivergenceFirst) {
   EXPECT_EQ(e.answer, "the members have different data, and none is known to be right");
   EXPECT_EQ(e.facts, std::vector<std::string>{"the states of members 1, 2, 3 differ"});
   EXPECT_EQ(e.command, "raftcs -e 127.0.0.1:7001 plugin list --here");
-  EXPECT_TRUE(why_session_waits(facts_of(nodes)).is_well);
+  EXPECT_TRUE(why_session_waits(facts_of(nodes)).is_healthy);
 }
 
 // The cluster was bootstrapped again without this member's data. It may not have noticed.

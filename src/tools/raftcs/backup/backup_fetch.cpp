@@ -204,12 +204,12 @@ Json read_state_file(const Context& context, const std::string& source, const st
 }  // namespace
 
 Json check_backup_file(const std::string& path) {
-  static thread_local std::string told;
-  const auto keep = [](uint64_t, const char* line, size_t size) { told.assign(line, size); };
+  static thread_local std::string report;
+  const auto keep = [](uint64_t, const char* line, size_t size) { report.assign(line, size); };
   raftcs_error_t* error = nullptr;
   const raftcs_status_t status = raftcs_backup_verify(path.c_str(), keep, 0, &error);
   if (status != RAFTCS_OK) throw Failure(kFailed, take_error(error, status));
-  return Json::parse(told);
+  return Json::parse(report);
 }
 
 std::string time_text(int64_t ms) {

@@ -88,9 +88,9 @@ class Follower {
   };
 
   void say(const std::string& text) {  // once, however often it happens
-    if (text == said_) return;
+    if (text == last_logged_) return;
     std::fprintf(stderr, "raftcs: %s\n", escape_controls(text).c_str());
-    said_ = text;
+    last_logged_ = text;
   }
   static void pause(int ms) {
     for (const int64_t until = mono_ms() + ms; !interrupted() && mono_ms() < until;) usleep(10'000);
@@ -153,9 +153,9 @@ class Follower {
     for (auto log = logs.rbegin(); log != logs.rend() && first > backup + 1; ++log) {
       if (log->index > backup) log_bytes_ += fs::file_size(log->path);
       try {
-        const Json told = check_backup_file(log->path);
-        const uint64_t last = told.value("last_index", uint64_t{0});
-        if (last_ == 0) cluster_ = told.value("cluster", "");
+        const Json report = check_backup_file(log->path);
+        const uint64_t last = report.value("last_index", uint64_t{0});
+        if (last_ == 0) cluster_ = report.value("cluster", "");
         if (last == 0) continue;
         if (last_ != 0 && last + 1 < first) break;
         last_ = std::max(last_, last);
@@ -260,7 +260,7 @@ class Follower {
         begin_log(last_ + 1, from_base64(part.value("head", "")).value_or(""));
       append(data);
       news_ms_ = mono_ms();
-      said_.clear();
+      last_logged_.clear();
       asked_.clear();
     }
     starts_new_file_ = starts_new_file_ || last_ == 0;
@@ -339,7 +339,7 @@ class Follower {
     if (is_over_) {
       backup_.join();
       is_over_ = false;
-      if (is_local_trouble_) throw Final(backup_error_);
+      if (is_local_failure_) throw Final(backup_error_);
       if (backup_error_.empty()) {
         forget_old();
       } else {
@@ -383,7 +383,7 @@ class Follower {
                 time_text(backup.value("wall_time_ms", int64_t{0})) + "\n");
     } catch (const std::exception& e) {
       backup_error_ = e.what();
-      is_local_trouble_ = dynamic_cast<const LocalFailure*>(&e) != nullptr;
+      is_local_failure_ = dynamic_cast<const LocalFailure*>(&e) != nullptr;
     }
     is_over_ = true;
   }
@@ -394,7 +394,7 @@ class Follower {
   size_t turn_ = 0;                    // of the members
   Json last_leader_ = Json::object();  // its status
   std::vector<std::string> sources_;
-  std::string source_, cluster_, said_;
+  std::string source_, cluster_, last_logged_;
   std::map<std::string, std::string> asked_;  // members that lacked the next entry, and why
   std::unique_ptr<Session> session_;
   uint64_t last_ = 0;  // the last stored entry; 0: start with the next one that arrives
@@ -409,7 +409,7 @@ class Follower {
   int64_t again_ms_ = 0;
   std::thread backup_;
   std::string backup_error_;  // this and the next field belong to a running backup thread
-  bool is_local_trouble_ = false;
+  bool is_local_failure_ = false;
   std::atomic<uint64_t> backup_bytes_{0};
   std::atomic<bool> is_over_{false};
 };

@@ -27,7 +27,7 @@ ClusterView::ClusterView(const std::vector<NodeAnswer>& nodes) {
     if (answered.size() > here.size()) here = answered;
   for (auto& [cluster, answered] : clusters)
     if (answered.front() != here.front())
-      strange.insert(strange.end(), answered.begin(), answered.end());
+      foreign.insert(foreign.end(), answered.begin(), answered.end());
 
   const Json* newest = nullptr;
   for (const NodeAnswer* node : here) {

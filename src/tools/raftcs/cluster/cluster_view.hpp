@@ -28,7 +28,7 @@ struct ClusterView {
   size_t needed() const { return count_voters(false) / 2 + 1; }
 
   std::vector<const NodeAnswer*> here;     // responders in the most common cluster
-  std::vector<const NodeAnswer*> strange;  // responders in another cluster
+  std::vector<const NodeAnswer*> foreign;  // responders in another cluster
   const NodeAnswer* leader = nullptr;      // the leader, if it reaches a majority
   uint64_t named = 0;                      // the leader that followers report; 0: none
   std::vector<MemberView> members;         // from the newest reported configuration

@@ -25,10 +25,10 @@ Level health_of(const Json& status) {
 // The services that make a member's health critical. Empty if the member itself is at fault.
 std::set<std::string> only_faulty_services(const Json& status) {
   std::set<std::string> services;
-  for (const Json& trouble : status.value("troubles", Json::array())) {
-    if (field_or(trouble, "level", 0) < static_cast<int>(Level::critical)) continue;
-    if (field_or<std::string>(trouble, "kind", "") != "service") return {};
-    const auto name = field_or<std::string>(trouble, "service", "");
+  for (const Json& fault : status.value("troubles", Json::array())) {
+    if (field_or(fault, "level", 0) < static_cast<int>(Level::critical)) continue;
+    if (field_or<std::string>(fault, "kind", "") != "service") return {};
+    const auto name = field_or<std::string>(fault, "service", "");
     services.insert(name.empty() ? "a service" : "service '" + name + "'");
   }
   return services;
@@ -118,7 +118,7 @@ class Judge {
     if (leaders_.size() == 1) members(leaders_.front()->status);
     health();
     outdated_members();
-    strangers();
+    unknown_endpoints();
     return result();
   }
 
@@ -165,8 +165,8 @@ class Judge {
     for (const auto& [id, node] : answered_) {
       const Json& status = node->status;
       if (field_or<std::string>(status, "role", "") != "leader") continue;
-      for (const Json& trouble : status.value("troubles", Json::array()))
-        if (field_or<std::string>(trouble, "kind", "") == "halted" &&
+      for (const Json& fault : status.value("troubles", Json::array()))
+        if (field_or<std::string>(fault, "kind", "") == "halted" &&
             field_or(status, "quorum", false))
           return node;
     }
@@ -203,7 +203,7 @@ class Judge {
     if (leader.contains("peers"))
       for (const Json& peer : leader["peers"])
         silent_ms[id_of(peer)] = field_or(peer, "silent_ms", int64_t{0});
-    size_t voters = 0, well = 0, reachable = 0;
+    size_t voters = 0, healthy = 0, reachable = 0;
     std::map<std::string, size_t> faulty_voters;  // by service
     size_t voters_with_faults = 0;
     for (const Json& member : leader["members"]) {
@@ -220,7 +220,7 @@ class Judge {
       if (field_or<std::string>(member, "role", "voter") == "voter") {
         ++voters;
         reachable += silent == 0 ? 1 : 0;
-        well += does_its_part ? 1 : 0;
+        healthy += does_its_part ? 1 : 0;
         voters_with_faults += does_its_part && !faulty.empty() ? 1 : 0;
         for (const std::string& service : faulty) faulty_voters[service] += does_its_part ? 1 : 0;
       }
@@ -240,27 +240,29 @@ class Judge {
       }
     const size_t majority = voters / 2 + 1;
     const std::string count =
-        std::to_string(well) + " of " + std::to_string(voters) + " voters are healthy";
+        std::to_string(healthy) + " of " + std::to_string(voters) + " voters are healthy";
     // With a fault on most voters, leadership may have nowhere better to go.
     const std::set<std::string> on_leader = only_faulty_services(leader);
     for (const auto& [service, faults] : faulty_voters)
-      if (well >= majority && (well - faults < majority || (on_leader.contains(service) &&
-                                                            well - voters_with_faults < majority)))
+      if (healthy >= majority &&
+          (healthy - faults < majority ||
+           (on_leader.contains(service) && healthy - voters_with_faults < majority)))
         say(Level::critical, service + " is unhealthy on " + std::to_string(faults) + " of " +
                                  std::to_string(voters) + " voters; the cluster has its quorum");
-    if (well < majority && reachable >= majority)
-      say(Level::critical, "the cluster has its quorum, but " + std::to_string(reachable - well) +
-                               " of " + std::to_string(voters) + " voters are unhealthy");
-    else if (well < majority)
+    if (healthy < majority && reachable >= majority)
+      say(Level::critical, "the cluster has its quorum, but " +
+                               std::to_string(reachable - healthy) + " of " +
+                               std::to_string(voters) + " voters are unhealthy");
+    else if (healthy < majority)
       say(Level::critical, count + ", and " + std::to_string(majority) + " are needed");
-    else if (well == majority && well < voters)
+    else if (healthy == majority && healthy < voters)
       say(Level::warning, count + ": one more loss stops the cluster");
     for (const CutLink& cut : cut_links(nodes_, leader)) {
       say(Level::warning, cut.text + ": if the leader is lost, they cannot elect another together");
       found_.may_pass = true;
     }
     const std::string endurance = endurance_of(nodes_, leader);
-    if (well == voters && !field_or(leader, "minority_may_fail", true))
+    if (healthy == voters && !field_or(leader, "minority_may_fail", true))
       say(Level::warning, endurance);
     good_ = std::to_string(voters) + " of " + std::to_string(voters) + " voters, member " +
             std::to_string(id_of(leader)) + " leads in term " +
@@ -275,9 +277,9 @@ class Judge {
       const auto worst = field_or<std::string>(node->status, "health", "is unhealthy");
       say(Level::warning, member + worst);
       // A failing timer or hook is often the reason for a full quota, which ranks higher.
-      for (const Json& trouble : node->status.value("troubles", Json::array())) {
-        const auto text = field_or<std::string>(trouble, "text", "");
-        if (field_or<std::string>(trouble, "kind", "") == "table_service" &&
+      for (const Json& fault : node->status.value("troubles", Json::array())) {
+        const auto text = field_or<std::string>(fault, "text", "");
+        if (field_or<std::string>(fault, "kind", "") == "table_service" &&
             worst.find(text) == std::string::npos)
           say(Level::warning, member + text);
       }
@@ -296,7 +298,7 @@ class Judge {
   }
 
   // Reports endpoints from the command line that do not respond and are not members.
-  void strangers() {
+  void unknown_endpoints() {
     for (const NodeAnswer& node : nodes_)
       if (!node.reachable && !members_.contains(node.endpoint))
         say(Level::warning, node.endpoint + " does not answer");
@@ -398,9 +400,9 @@ static std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
   for (const NodeAnswer& node : nodes) {
     if (!node.reachable) continue;
     const std::string member = "member " + std::to_string(id_of(node.status)) + ": ";
-    for (const Json& trouble : node.status.value("troubles", Json::array()))
-      if (kinds.contains(field_or<std::string>(trouble, "kind", "")))
-        return member + field_or<std::string>(trouble, "text", "");
+    for (const Json& fault : node.status.value("troubles", Json::array()))
+      if (kinds.contains(field_or<std::string>(fault, "kind", "")))
+        return member + field_or<std::string>(fault, "text", "");
     for (const Json& service : node.status.value("services", Json::array())) {
       const std::string name = member + "service '" + field_or<std::string>(service, "name", "");
       const Json code = service.value("code", Json::object());
@@ -426,8 +428,8 @@ std::string convergence_obstacle(const std::vector<NodeAnswer>& nodes) {
   }
   for (const NodeAnswer& node : nodes)
     if (!node.reachable) return "no server answers at " + node.endpoint + "; check the endpoints";
-  if (!view.strange.empty())
-    return "the server at " + view.strange.front()->endpoint + " is of another cluster" + see;
+  if (!view.foreign.empty())
+    return "the server at " + view.foreign.front()->endpoint + " is of another cluster" + see;
   if (view.leader == nullptr || !field_or(view.leader->status, "serving", false) ||
       !view.leader->status.contains("state_hash"))
     return "no leader is serving" + see;

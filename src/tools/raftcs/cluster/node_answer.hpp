@@ -18,9 +18,9 @@ struct NodeAnswer {
   bool reachable = false;
   std::string error;  // of its own address
   nlohmann::ordered_json status = nlohmann::ordered_json::object();
-  bool relayed = false;        // reachable, but only through another member
-  bool is_denied = false;      // it runs, but does not show its status to this key
-  bool is_connecting = false;  // it has not answered yet, but its handshake progresses
+  bool relayed = false;                 // reachable, but only through another member
+  bool is_denied = false;               // it runs, but does not show its status to this key
+  bool is_connecting = false;           // it has not answered yet, but its handshake progresses
   std::optional<NoAnswer> no_answer{};  // if `error` is a timeout with a known cause
 };
 

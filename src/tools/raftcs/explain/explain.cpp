@@ -40,13 +40,13 @@ SessionTry try_session(const Context& context) {
   const int64_t begun = mono_ms();
   session.begin();
   while (!tried.connected && (tried.took_ms = mono_ms() - begun) < most_ms) {
-    const std::optional<raftcs::Event> told = session.next(50);
-    if (!told || told->kind() != RAFTCS_EVENT_CLIENT_STATE) continue;
-    tried.connected = told->app_code() == RAFTCS_CLIENT_CONNECTED;
+    const std::optional<raftcs::Event> event = session.next(50);
+    if (!event || event->kind() != RAFTCS_EVENT_CLIENT_STATE) continue;
+    tried.connected = event->app_code() == RAFTCS_CLIENT_CONNECTED;
     tried.took_ms = mono_ms() - begun;
-    if (told->ok()) continue;
-    tried.status = raftcs_status_name(told->status());
-    tried.text = told->text();
+    if (event->ok()) continue;
+    tried.status = raftcs_status_name(event->status());
+    tried.text = event->text();
   }
   return tried;
 }
@@ -144,7 +144,7 @@ int run_explain(const Context& context, const Question& question) {
   } else if (question.about == "member") {
     explanation = why_member_lags(facts, member);
   } else {
-    if (why_no_leader(facts).is_well) {
+    if (why_no_leader(facts).is_healthy) {
       if (question.which.empty())
         facts.session_try = try_session(context);
       else if (!(facts.session = find_session(context, question.which)))
@@ -161,7 +161,7 @@ int run_explain(const Context& context, const Question& question) {
   }
 
   if (context.json()) {
-    print_json({{"well", explanation.is_well},
+    print_json({{"well", explanation.is_healthy},
                 {"answer", explanation.answer},
                 {"facts", explanation.facts},
                 {"command", explanation.command},

@@ -35,7 +35,7 @@ struct Facts {
 };
 
 struct Explanation {
-  bool is_well = false;  // no fault was found
+  bool is_healthy = false;  // no fault was found
   std::string answer;
   std::vector<std::string> facts;  // the evidence, most important first
   std::string command;             // the remedy; empty: none is needed

@@ -93,24 +93,24 @@ Explanation explain_silence(const Facts& facts) {
   return e;
 }
 
-void add_strangers(Explanation& e, const ClusterView& view) {
-  if (view.strange.empty()) return;
-  e.facts.push_back(say(list_of_nodes(view.strange), view.strange.size() == 1 ? " is" : " are",
+void add_foreign_servers(Explanation& e, const ClusterView& view) {
+  if (view.foreign.empty()) return;
+  e.facts.push_back(say(list_of_nodes(view.foreign), view.foreign.size() == 1 ? " is" : " are",
                         " of another cluster than ", list_of_nodes(view.here),
                         ": started on an empty directory without --cluster? Then stop it, move "
                         "its directory away, and start it with the list that the others have"));
-  suggest(e, "systemctl stop raftcs-server", view.strange.front()->endpoint);
+  suggest(e, "systemctl stop raftcs-server", view.foreign.front()->endpoint);
 }
 
 void add_reported_faults(Explanation& e, const ClusterView& view, const MemberView& member,
                          int level_min) {
   if (!member.answers()) return;
-  for (const NodeFault& trouble : faults_of(*member.asked)) {
-    if (trouble.level < level_min) continue;
-    std::string fact = say(member.name(), ": ", trouble.text);
+  for (const NodeFault& fault : faults_of(*member.asked)) {
+    if (fault.level < level_min) continue;
+    std::string fact = say(member.name(), ": ", fault.text);
     if (std::find(e.facts.begin(), e.facts.end(), fact) == e.facts.end())
       e.facts.push_back(std::move(fact));
-    suggest_for(e, trouble, view, member.id);
+    suggest_for(e, fault, view, member.id);
   }
 }
 

@@ -36,7 +36,7 @@ const NodeAnswer* find_before(const Facts& facts, const NodeAnswer& node);
 uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name);
 
 Explanation explain_silence(const Facts& facts);  // for when no server answers
-void add_strangers(Explanation& e, const ClusterView& view);
+void add_foreign_servers(Explanation& e, const ClusterView& view);
 // Adds the health conditions that the member reports, from this severity on.
 void add_reported_faults(Explanation& e, const ClusterView& view, const MemberView& member,
                          int level_min);

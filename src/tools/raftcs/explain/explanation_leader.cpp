@@ -127,15 +127,15 @@ Explanation why_no_leader(const Facts& facts) {
     const Json& status = view.leader->status;
     const uint64_t id = id_of(status);
     if (field_or(status, "serving", true)) {
-      e.is_well = view.strange.empty();
+      e.is_healthy = view.foreign.empty();
       e.answer = say("there is a leader: member ", id, " leads in term ", number(status, "term"),
                      " and serves");
       if (const std::string endurance = endurance_of(facts.nodes, status); !endurance.empty())
         e.answer += status.contains("minority_may_fail")
                         ? say("; ", voters - 1, " voters keep the data, and ", endurance)
                         : "; " + endurance;
-      if (!e.is_well) e.answer = "these servers are not one cluster; " + e.answer;
-      add_strangers(e, view);
+      if (!e.is_healthy) e.answer = "these servers are not one cluster; " + e.answer;
+      add_foreign_servers(e, view);
       if (view.leader->relayed) add_relay_note(e, *view.leader);
       return e;
     }
@@ -171,7 +171,7 @@ Explanation why_no_leader(const Facts& facts) {
   const bool has_majority = answering - lost >= view.needed();
   e.answer = "there is no leader: " + count;
   if (lost > 0) e.answer += say(", but ", lost, " cannot vote after a loss of data");
-  add_strangers(e, view);
+  add_foreign_servers(e, view);
   if (has_majority && add_missing_writes(e, view)) return e;
   if (!has_majority) add_silent_voters(e, view);
   for (const MemberView& member : view.members) add_reported_faults(e, view, member, 1);
@@ -186,14 +186,14 @@ Explanation explain_divergence(const ClusterView& view) {
   Explanation e;
   for (const MemberView& member : view.members) {
     if (!member.answers()) continue;
-    for (const NodeFault& trouble : faults_of(*member.asked)) {
-      if (trouble.kind != "diverged" || !e.facts.empty()) continue;
+    for (const NodeFault& fault : faults_of(*member.asked)) {
+      if (fault.kind != "diverged" || !e.facts.empty()) continue;
       e.answer = "the members have different data, and none is known to be right";
-      e.facts.push_back(say(trouble.text));
-      suggest_for(e, trouble, view, member.id);
+      e.facts.push_back(say(fault.text));
+      suggest_for(e, fault, view, member.id);
     }
   }
-  e.is_well = e.facts.empty();
+  e.is_healthy = e.facts.empty();
   return e;
 }
 
@@ -201,8 +201,8 @@ Explanation explain_cut_links(const Facts& facts, const ClusterView& view) {
   Explanation e;
   const std::vector<CutLink> all =
       view.leader == nullptr ? std::vector<CutLink>() : cut_links(facts.nodes, view.leader->status);
-  e.is_well = all.empty();
-  if (e.is_well) return e;
+  e.is_healthy = all.empty();
+  if (e.is_healthy) return e;
   e.answer = "the cluster serves, but if its leader is lost, the others may not elect another";
   for (const CutLink& cut : all) e.facts.push_back(say(cut.text));
   suggest(e, "nc -vz " + host_and_port(all.front().peer_address), say("member ", all.front().from));
@@ -213,24 +213,24 @@ Explanation explain_cut_links(const Facts& facts, const ClusterView& view) {
 
 Explanation what_is_wrong(const Facts& facts) {
   Explanation e = explain_divergence(ClusterView(facts.nodes));
-  if (!e.is_well) return e;
+  if (!e.is_healthy) return e;
   e = why_no_leader(facts);
-  if (!e.is_well) return e;
+  if (!e.is_healthy) return e;
   const Explanation leads = e;
-  if (e = why_session_waits(facts); !e.is_well) return e;
+  if (e = why_session_waits(facts); !e.is_healthy) return e;
   const std::vector<std::string> left_open = e.facts;
   const ClusterView view(facts.nodes);
   for (const MemberView& member : view.members) {
     const Explanation one = why_member_lags(facts, member.id);
-    if (one.is_well) continue;
-    if (e.is_well) e = Explanation();
+    if (one.is_healthy) continue;
+    if (e.is_healthy) e = Explanation();
     e.answer += (e.answer.empty() ? "" : "; ") + one.answer;
     for (const std::string& fact : one.facts)
       e.facts.push_back(fact.starts_with("member ") ? fact : say(member.name(), ": ", fact));
     suggest(e, one.command, one.where);
   }
-  if (!e.is_well) return e;
-  if (e = explain_cut_links(facts, view); !e.is_well) return e;
+  if (!e.is_healthy) return e;
+  if (e = explain_cut_links(facts, view); !e.is_healthy) return e;
   e = leads;
   if (e.facts.empty()) e.answer = "nothing is wrong: " + leads.answer;
   e.facts.insert(e.facts.end(), left_open.begin(), left_open.end());

@@ -19,9 +19,9 @@ void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
   const Json& progress = *member.progress;
   const uint64_t last = number(leader, "last_index");
   // A new leader does not know its followers' match indexes yet.
-  const uint64_t told = number(progress, "match");
+  const uint64_t reported = number(progress, "match");
   const uint64_t own = member.answers() ? number(member.asked->status, "commit") : 0;
-  const uint64_t match = std::min(last, told > 0 ? told : own);
+  const uint64_t match = std::min(last, reported > 0 ? reported : own);
   const uint64_t growth = per_second(facts, *view.leader, "last_index");
   uint64_t gain = 0;
   if (const NodeAnswer* before = find_before(facts, *view.leader); before && facts.seconds > 0)
@@ -75,8 +75,8 @@ void add_applying(Explanation& e, const Facts& facts, const ClusterView& view,
 // committed earlier.
 bool has_what_others_lack(const Facts& facts, const ClusterView& view, const MemberView& member) {
   if (!member.answers()) return false;
-  for (const NodeFault& trouble : faults_of(*member.asked))
-    if (trouble.kind == "contradicted") return true;
+  for (const NodeFault& fault : faults_of(*member.asked))
+    if (fault.kind == "contradicted") return true;
   const NodeAnswer* before = find_before(facts, *member.asked);
   return before != nullptr && view.leader != nullptr &&
          field_or(view.leader->status, "serving", false) &&
@@ -87,8 +87,8 @@ bool has_what_others_lack(const Facts& facts, const ClusterView& view, const Mem
 Explanation explain_only_copy(const ClusterView& view, const MemberView& member) {
   Explanation e;
   e.answer = say(member.name(), " has committed entries that the others never had");
-  for (const NodeFault& trouble : faults_of(*member.asked))
-    if (trouble.kind == "contradicted") e.facts.push_back(say(member.name(), ": ", trouble.text));
+  for (const NodeFault& fault : faults_of(*member.asked))
+    if (fault.kind == "contradicted") e.facts.push_back(say(member.name(), ": ", fault.text));
   if (e.facts.empty())
     e.facts.push_back(
         say("it knows entry ", number(member.asked->status, "commit"),
@@ -110,8 +110,8 @@ void add_reason_for_silence(Explanation& e, const ClusterView& view, const Membe
     }
     return suggest(e, "systemctl start raftcs-server", member.name());
   }
-  const std::vector<NodeFault> troubles = faults_of(*member.asked);
-  const bool is_refused = std::any_of(troubles.begin(), troubles.end(),
+  const std::vector<NodeFault> faults = faults_of(*member.asked);
+  const bool is_refused = std::any_of(faults.begin(), faults.end(),
                                       [](const auto& each) { return each.kind == "standing"; });
   if (is_refused) {
     e.facts.push_back("it is running, but the others reject its messages");
@@ -130,10 +130,10 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
   const ClusterView view(facts.nodes);
   if (view.here.empty()) return explain_silence(facts);
   Explanation e;
-  for (const NodeAnswer* node : view.strange) {
+  for (const NodeAnswer* node : view.foreign) {
     if (id_of(node->status) != id) continue;
     e.answer = say("member ", id, " is in another cluster");
-    add_strangers(e, view);
+    add_foreign_servers(e, view);
     return e;
   }
   const MemberView* member = view.find(id);
@@ -154,9 +154,9 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
   if (id == id_of(view.leader->status)) {
     add_applying(e, facts, view, *member);
     add_reported_faults(e, view, *member, 1);
-    e.is_well = e.facts.empty() && files.empty();
-    e.answer = say(member->name(), e.is_well ? " leads: the others catch up with it"
-                                             : " leads, but is lagging or unhealthy");
+    e.is_healthy = e.facts.empty() && files.empty();
+    e.answer = say(member->name(), e.is_healthy ? " leads: the others catch up with it"
+                                                : " leads, but is lagging or unhealthy");
     if (!files.empty()) e.answer = files;
     return e;
   }
@@ -175,12 +175,12 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
   if (member->progress != nullptr && silent_ms == 0 && !member->witness)
     add_progress(e, facts, view, *member);
   if (member->answers() && !member->witness) add_applying(e, facts, view, *member);
-  e.is_well = e.facts.empty() && files.empty();
+  e.is_healthy = e.facts.empty() && files.empty();
   if (silent_ms > 0)
     e.answer = say(member->name(), " is unreachable");
   else if (!files.empty())
     e.answer = files;
-  else if (!e.is_well)
+  else if (!e.is_healthy)
     e.answer = say(member->name(), member->witness ? " is unhealthy" : " is lagging or unhealthy");
   else if (member->witness)
     e.answer = say(member->name(), " is a witness: it votes, and has no data to catch up with");

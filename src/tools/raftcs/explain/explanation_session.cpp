@@ -14,11 +14,11 @@ void add_full_disks(Explanation& e, const ClusterView& view) {
   Explanation disks;
   for (const MemberView& member : view.members) {
     if (!member.votes || !member.answers()) continue;
-    for (const NodeFault& trouble : faults_of(*member.asked)) {
-      if (trouble.kind != "no_space") continue;
+    for (const NodeFault& fault : faults_of(*member.asked)) {
+      if (fault.kind != "no_space") continue;
       ++full;
-      disks.facts.push_back(say(member.name(), ": ", trouble.text));
-      suggest_for(disks, trouble, view, member.id);
+      disks.facts.push_back(say(member.name(), ": ", fault.text));
+      suggest_for(disks, fault, view, member.id);
     }
   }
   if (full < view.needed()) return;
@@ -109,8 +109,8 @@ Explanation why_session_waits(const Facts& facts) {
   add_full_disks(e, view);
   const MemberView* leader = view.find(id_of(view.leader->status));
   if (leader != nullptr && leader->answers())
-    for (const NodeFault& trouble : faults_of(*leader->asked))
-      if (trouble.level >= 2 && trouble.kind != "diverged") {  // divergence blocks no session
+    for (const NodeFault& fault : faults_of(*leader->asked))
+      if (fault.level >= 2 && fault.kind != "diverged") {  // divergence blocks no session
         add_reported_faults(e, view, *leader, 2);
         break;
       }
@@ -119,7 +119,7 @@ Explanation why_session_waits(const Facts& facts) {
   if (facts.session) add_row(e, view, *facts.session);
   if (const auto& tried = facts.session_try; tried && !tried->connected) {
     if (e.facts.empty() && proves_nothing(*tried)) {
-      e.is_well = true;
+      e.is_healthy = true;
       e.answer = "nothing on the servers blocks sessions";
       e.facts.push_back(say("--timeout left ", seconds_text(tried->took_ms),
                             " to open a session, which was not enough: ask again with more time"));
@@ -130,8 +130,8 @@ Explanation why_session_waits(const Facts& facts) {
                           tried->text.empty() ? "" : ": ", tried->text));
     suggest(e, command_at(view, "status"));
   }
-  e.is_well = e.facts.empty();
-  e.answer = !e.is_well          ? "sessions wait, or their commands do"
+  e.is_healthy = e.facts.empty();
+  e.answer = !e.is_healthy       ? "sessions wait, or their commands do"
              : facts.session_try ? say("nothing blocks sessions: a new one opened in ",
                                        facts.session_try->took_ms, " ms")
                                  : std::string("nothing on the servers blocks this session");

@@ -62,7 +62,7 @@ void add_worker_usage(Explanation& e, const Facts& facts) {
   for (const Json& service : facts.usage) {
     if (!service.contains("delay")) continue;
     const auto name = field_or<std::string>(service, "name", "");
-    if (std::exchange(e.is_well, false))
+    if (std::exchange(e.is_healthy, false))
       e.answer = say("calls wait for the worker of service '", name, "'");
     e.facts.push_back(delay_fact(service, service["delay"]));
     suggest(e, command_at(view, "top " + name));

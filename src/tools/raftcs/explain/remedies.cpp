@@ -24,10 +24,10 @@ constexpr const char* kAddMemory = "systemctl restart raftcs-server  # with a hi
 constexpr std::string_view kOtherDisk = "other_disk";
 
 struct Remedy {
-  std::string_view kind;          // a fault's kind, or the code of a service's fault
-  const char* there;              // a command to run on the member's machine
-  const char* here;               // otherwise a raftcs subcommand; N is the member's id
-  std::string_view cause = {};    // applies only to this cause; empty: to any
+  std::string_view kind;        // a fault's kind, or the code of a service's fault
+  const char* there;            // a command to run on the member's machine
+  const char* here;             // otherwise a raftcs subcommand; N is the member's id
+  std::string_view cause = {};  // applies only to this cause; empty: to any
 };
 // Faults that are not listed either give advice in their own text or clear by themselves.
 constexpr Remedy kRemedies[] = {
@@ -98,24 +98,24 @@ std::string host_name_of(const std::string& endpoint) {
 }  // namespace
 
 std::vector<NodeFault> faults_of(const NodeAnswer& node) {
-  std::vector<NodeFault> troubles;
+  std::vector<NodeFault> faults;
   const auto list = node.status.find("troubles");
   if (list != node.status.end() && list->is_array()) {
     for (const ordered_json& each : *list)
-      troubles.push_back({.kind = field_or<std::string>(each, "kind", ""),
-                          .level = field_or(each, "level", 1),
-                          .text = field_or<std::string>(each, "text", ""),
-                          .code = field_or<std::string>(each, "code", ""),
-                          .is_out_of_memory = field_or(each, "out_of_memory", false),
-                          .service = field_or<std::string>(each, "service", ""),
-                          .is_resource_limit = field_or(each, "resource_limit", false),
-                          .cause = field_or<std::string>(each, "cause", "")});
-    for (NodeFault& fault : troubles) fault.is_of_index = is_caused_by_index(node, fault);
-    std::reverse(troubles.begin(), troubles.end());
-    std::stable_sort(troubles.begin(), troubles.end(),
+      faults.push_back({.kind = field_or<std::string>(each, "kind", ""),
+                        .level = field_or(each, "level", 1),
+                        .text = field_or<std::string>(each, "text", ""),
+                        .code = field_or<std::string>(each, "code", ""),
+                        .is_out_of_memory = field_or(each, "out_of_memory", false),
+                        .service = field_or<std::string>(each, "service", ""),
+                        .is_resource_limit = field_or(each, "resource_limit", false),
+                        .cause = field_or<std::string>(each, "cause", "")});
+    for (NodeFault& fault : faults) fault.is_of_index = is_caused_by_index(node, fault);
+    std::reverse(faults.begin(), faults.end());
+    std::stable_sort(faults.begin(), faults.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });
   }
-  return troubles;
+  return faults;
 }
 
 bool has_lost_data(const NodeAnswer& node) {
@@ -138,27 +138,27 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
   explanation.where = where;
 }
 
-void suggest_for(Explanation& explanation, const NodeFault& trouble, const ClusterView& view,
+void suggest_for(Explanation& explanation, const NodeFault& fault, const ClusterView& view,
                  uint64_t member) {
   // A restart would replay a command that hangs. The fault's text has the right advice.
-  if (trouble.code == "stalled") return;
-  if (trouble.is_out_of_memory)
+  if (fault.code == "stalled") return;
+  if (fault.is_out_of_memory)
     return suggest(explanation, kAddMemory, "member " + std::to_string(member));
   // Other code would not help. The fault's text names the limit.
-  if (trouble.is_resource_limit && !trouble.service.empty()) return;
-  if (trouble.is_of_index)
-    return suggest(explanation, command_at(view, "deployment retry " + trouble.service +
-                                                     "  # after the repair"));
-  if (trouble.code == "calls_delayed" || trouble.code == "worker_killed" ||
-      trouble.code == "worker_memory")
-    return suggest(explanation, command_at(view, "top " + trouble.service));
-  if (trouble.code == "plugin_unavailable")
-    if (const char* command = remedy_for_table_code(view.find(member), trouble.service))
+  if (fault.is_resource_limit && !fault.service.empty()) return;
+  if (fault.is_of_index)
+    return suggest(explanation,
+                   command_at(view, "deployment retry " + fault.service + "  # after the repair"));
+  if (fault.code == "calls_delayed" || fault.code == "worker_killed" ||
+      fault.code == "worker_memory")
+    return suggest(explanation, command_at(view, "top " + fault.service));
+  if (fault.code == "plugin_unavailable")
+    if (const char* command = remedy_for_table_code(view.find(member), fault.service))
       return suggest(explanation, command, "member " + std::to_string(member));
-  if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
+  if (fault.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
-    if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;
-    if (!remedy.cause.empty() && remedy.cause != trouble.cause) continue;
+    if (remedy.kind != (fault.code.empty() ? fault.kind : fault.code)) continue;
+    if (!remedy.cause.empty() && remedy.cause != fault.cause) continue;
     if (remedy.there != nullptr)
       return suggest(explanation, remedy.there, "member " + std::to_string(member));
     std::string rest = remedy.here;

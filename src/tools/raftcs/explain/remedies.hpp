@@ -31,7 +31,7 @@ std::string command_at(const ClusterView& view, const std::string& rest);
 
 // Sets the suggested command and where to run it. The first suggestion wins.
 void suggest(Explanation& explanation, const std::string& command, const std::string& where = {});
-void suggest_for(Explanation& explanation, const NodeFault& trouble, const ClusterView& view,
+void suggest_for(Explanation& explanation, const NodeFault& fault, const ClusterView& view,
                  uint64_t member);
 
 // Why an endpoint did not answer, and the remedy. Keys are suspected only if no other server

@@ -101,13 +101,13 @@ class Holder {
 
   // True: something has happened that may have changed who holds the lock.
   bool look(int64_t timeout_ms) {
-    const std::optional<raftcs::Event> told = session_.next(timeout_ms);
-    if (!told) return false;
-    if (told->kind() == RAFTCS_EVENT_CLIENT_STATE) {
-      const Json state = Json::parse(told->data(), nullptr, false);
+    const std::optional<raftcs::Event> event = session_.next(timeout_ms);
+    if (!event) return false;
+    if (event->kind() == RAFTCS_EVENT_CLIENT_STATE) {
+      const Json state = Json::parse(event->data(), nullptr, false);
       at_risk_ = state.is_object() && state.value("at_risk", false);
     }
-    if (told->kind() == RAFTCS_EVENT_SESSION_LOST) {
+    if (event->kind() == RAFTCS_EVENT_SESSION_LOST) {
       lost_ = true;
       recipe_.lost();
       if (!holds_) {  // the place in the queue went with it
@@ -115,8 +115,8 @@ class Holder {
         return true;
       }
     }
-    if (told->kind() != RAFTCS_EVENT_SERVER_REQUEST) return false;
-    recipe_.heard(told->data());
+    if (event->kind() != RAFTCS_EVENT_SERVER_REQUEST) return false;
+    recipe_.heard(event->data());
     return true;
   }
 

@@ -120,8 +120,9 @@ SupervisedCommand::SupervisedCommand(const std::vector<std::string>& words) {
   list.reserve(words.size() + 1);
   for (const std::string& word : words) list.push_back(const_cast<char*>(word.c_str()));
   list.push_back(nullptr);
-  int told[2];  // a pipe for the process group id
-  if (pipe2(told, O_CLOEXEC) != 0) throw Failure(kFailed, std::string("pipe: ") + strerror(errno));
+  int group_pipe[2];  // a pipe for the process group id
+  if (pipe2(group_pipe, O_CLOEXEC) != 0)
+    throw Failure(kFailed, std::string("pipe: ") + strerror(errno));
   const pid_t parent = getpid();
   const bool foreground = isatty(STDIN_FILENO) != 0 && tcgetpgrp(STDIN_FILENO) == getpgrp();
   signal(SIGCHLD, SIG_DFL);  // if it were ignored, exits could not be observed
@@ -139,19 +140,19 @@ SupervisedCommand::SupervisedCommand(const std::vector<std::string>& words) {
     sigprocmask(SIG_SETMASK, &mask, nullptr);
     if (command < 0) _exit(126);
     setpgid(command, command);
-    if (write(told[1], &command, sizeof command) != sizeof command) kill(command, SIGKILL);
+    if (write(group_pipe[1], &command, sizeof command) != sizeof command) kill(command, SIGKILL);
     close_descriptors_from(STDERR_FILENO + 1);  // the parent's connections and pipes
     keep(parent, command, foreground);
   }
   const int error = errno;
   pthread_sigmask(SIG_SETMASK, &mask, nullptr);
-  close(told[1]);
+  close(group_pipe[1]);
   // A signal may arrive before the command's process group is known, and is forwarded afterwards.
   ssize_t got = 0;
-  while (keeper_ > 0 && (got = read(told[0], &group_, sizeof group_)) < 0 && errno == EINTR) {
+  while (keeper_ > 0 && (got = read(group_pipe[0], &group_, sizeof group_)) < 0 && errno == EINTR) {
   }
   if (got != sizeof group_) group_ = -1;
-  close(told[0]);
+  close(group_pipe[0]);
   if (keeper_ < 0) throw Failure(kFailed, std::string("fork: ") + strerror(error));
 }
 

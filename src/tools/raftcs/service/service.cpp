@@ -75,9 +75,9 @@ int list_services(const Context& context) {
 int refuse_entry(const Context& context, Session& session, const std::string& name, uint64_t index,
                  bool force) {
   const Json args{{"name", name}, {"index", index}};
-  Json wish = args;
-  if (force) wish["force"] = true;
-  parse_reply(session.admin({}, "service_refuse", wish.dump()), "service skip");
+  Json request = args;
+  if (force) request["force"] = true;
+  parse_reply(session.admin({}, "service_refuse", request.dump()), "service skip");
   if (context.json())
     print_json(args, After::kDoing);
   else
@@ -99,7 +99,7 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
       return refuse_entry(context, session, name, index, force);
   const Json members = parse_reply(session.admin({}, "members"), "members");
   struct Step {
-    Json wish;
+    Json request;
     int exit_code;
     const char* failed;
   };
@@ -115,7 +115,7 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
   for (const Step& step : steps)
     for (const Json& member : members) {
       Json args{{"name", name}, {"index", index}};
-      args.update(step.wish);
+      args.update(step.request);
       const raftcs::Event reply =
           session.admin(member.value("client_address", ""), "service_skip", args.dump());
       if (reply.ok()) continue;

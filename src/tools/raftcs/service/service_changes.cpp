@@ -25,23 +25,23 @@ int tell(const Context& context, const Json& answer, bool changes, const std::st
   return kDone;
 }
 
-struct Wish {
+struct ChangeFlags {
   bool dry_run = false;
   bool yes = false;
 };
 
-void add_wish(CLI::App* command, Wish* wish) {
-  command->add_flag("--dry-run", wish->dry_run, "show the effect without making the change");
-  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
+void add_change_flags(CLI::App* command, ChangeFlags* flags) {
+  command->add_flag("--dry-run", flags->dry_run, "show the effect without making the change");
+  command->add_flag("--yes", flags->yes, "do not ask for confirmation");
 }
 
-int drop_service(const Context& context, const std::string& name, const Wish& wish) {
+int drop_service(const Context& context, const std::string& name, const ChangeFlags& flags) {
   const Json plan = request_change(context, "service_drop", {{"name", name}, {"dry_run", true}});
   const std::string what = "service " + name + " of type " + plan.value("type", "") + " holds " +
                            (plan.value("bytes_are_all", true) ? "" : "more than ") +
                            cell_of(plan["bytes"]) + " bytes";
-  if (wish.dry_run) return tell(context, plan, false, what);
-  if (!wish.yes) {
+  if (flags.dry_run) return tell(context, plan, false, what);
+  if (!flags.yes) {
     if (isatty(STDIN_FILENO) == 0)
       throw Failure(kUsage, what + ". Pass --yes to drop it permanently");
     if (!is_wanted(what + ", which will be deleted permanently. Drop it?"))
@@ -128,7 +128,7 @@ std::string planned_changes(const Json& plan, const std::vector<Json>& upgrades)
          "\nThat is final: members of older releases of raftcs can no longer participate";
 }
 
-int raise_level(const Context& context, const Wish& wish) {
+int raise_level(const Context& context, const ChangeFlags& flags) {
   Json result = request_change(context, "level_raise", {{"dry_run", true}});
   const bool raises = result["level"] != result["from"];
   std::vector<Failure> failures;
@@ -138,12 +138,12 @@ int raise_level(const Context& context, const Wish& wish) {
     upgrades =
         for_each_service(context, built_in_services(context), &failures, plan_built_in_upgrade);
   std::string text = planned_changes(result, upgrades);
-  const bool changes = !wish.dry_run && !text.empty();
-  if (changes && !wish.yes && !is_wanted(text + ". Continue?"))
+  const bool changes = !flags.dry_run && !text.empty();
+  if (changes && !flags.yes && !is_wanted(text + ". Continue?"))
     throw Failure(kFailed, "nothing was changed");
-  if (!wish.dry_run || text.empty())
+  if (!flags.dry_run || text.empty())
     text = "the cluster is at level " + cell_of(result["level"]) + (raises ? "" : " already");
-  if (!wish.dry_run) {
+  if (!flags.dry_run) {
     context.restart_timeout();
     if (raises) result = request_change(context, "level_raise", Json::object());
     upgrades = for_each_service(context, upgrades, &failures, run_upgrade);
@@ -170,11 +170,11 @@ void add_service_change_commands(CLI::App& service, Context& context) {
   CLI::App* drop =
       service.add_subcommand("drop", "delete a service and all its data; cannot be undone");
   auto name = std::make_shared<std::string>();
-  auto wish = std::make_shared<Wish>();
+  auto flags = std::make_shared<ChangeFlags>();
   drop->add_option("NAME", *name, "the service's name")->required();
-  add_wish(drop, wish.get());
-  drop->callback([&context, name, wish] {
-    context.action = [&context, name, wish] { return drop_service(context, *name, *wish); };
+  add_change_flags(drop, flags.get());
+  drop->callback([&context, name, flags] {
+    context.action = [&context, name, flags] { return drop_service(context, *name, *flags); };
   });
   CLI::App* rename = service.add_subcommand("rename", "rename a service");
   auto from = std::make_shared<std::string>();
@@ -197,10 +197,10 @@ void add_level_commands(CLI::App& app, Context& context) {
   });
   CLI::App* raise = level->add_subcommand(
       "raise", "raise the level and upgrade the built-in services; cannot be undone");
-  auto wish = std::make_shared<Wish>();
-  add_wish(raise, wish.get());
-  raise->callback([&context, wish] {
-    context.action = [&context, wish] { return raise_level(context, *wish); };
+  auto flags = std::make_shared<ChangeFlags>();
+  add_change_flags(raise, flags.get());
+  raise->callback([&context, flags] {
+    context.action = [&context, flags] { return raise_level(context, *flags); };
   });
 }
 

@@ -71,26 +71,27 @@ uint32_t version_with_same_sqlite(const Context& context, const Json& service) {
   return version;
 }
 
-int upgrade_service(const Context& context, const Upgrade& wish) {
-  const Json plan = plan_upgrade(context, wish.name, wish.version);
+int upgrade_service(const Context& context, const Upgrade& request) {
+  const Json plan = plan_upgrade(context, request.name, request.version);
   const bool changes = plan["version"] != plan["from"];
   const std::string is_final = " run version " + cell_of(plan["version"]) + " instead of " +
                                cell_of(plan["from"]) +
                                ". That is final: from then on no node can go back to a plugin, or "
                                "to a release of raftcs, without version " +
                                cell_of(plan["version"]);
-  if (changes && !wish.dry_run && !wish.yes) {
-    if (!is_wanted("service " + wish.name + " will" + is_final + ". Continue?"))
+  if (changes && !request.dry_run && !request.yes) {
+    if (!is_wanted("service " + request.name + " will" + is_final + ". Continue?"))
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }
-  const Json answer = wish.dry_run ? plan : run_upgrade(context, plan);
+  const Json answer = request.dry_run ? plan : run_upgrade(context, plan);
   if (context.json()) {
-    print_json(answer, wish.dry_run ? After::kAsking : After::kDoing);
+    print_json(answer, request.dry_run ? After::kAsking : After::kDoing);
     return kDone;
   }
-  const std::string text = changes && wish.dry_run ? "service " + wish.name + " would" + is_final
-                                                   : describe_upgrade(answer);
+  const std::string text = changes && request.dry_run
+                               ? "service " + request.name + " would" + is_final
+                               : describe_upgrade(answer);
   std::fprintf(stderr, "%s\n", text.c_str());
   return kDone;
 }
@@ -134,14 +135,14 @@ std::string describe_upgrade(const Json& result) {
 void add_service_upgrade_command(CLI::App& service, Context& context) {
   CLI::App* command = service.add_subcommand(
       "upgrade", "upgrade to a behaviour version that all members support; cannot be undone");
-  auto wish = std::make_shared<Upgrade>();
-  command->add_option("NAME", wish->name, "the service's name")->required();
-  add_number(command, "VERSION", wish->version, "default: the highest that all members support");
-  command->add_flag("--dry-run", wish->dry_run,
+  auto request = std::make_shared<Upgrade>();
+  command->add_option("NAME", request->name, "the service's name")->required();
+  add_number(command, "VERSION", request->version, "default: the highest that all members support");
+  command->add_flag("--dry-run", request->dry_run,
                     "show the plan, or the members that lack the version");
-  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
-  command->callback([&context, wish] {
-    context.action = [&context, wish] { return upgrade_service(context, *wish); };
+  command->add_flag("--yes", request->yes, "do not ask for confirmation");
+  command->callback([&context, request] {
+    context.action = [&context, request] { return upgrade_service(context, *request); };
   });
 }
 

@@ -23,8 +23,9 @@ SqlReplica sql_replica_of(const Json& json) {
 }  // namespace
 
 void SqlMember::refresh(const Context& context) {
-  const raftcs::Event reply = Session(context.endpoint_list(), context.timeout_ms)
-                                  .admin(address, "engine_replicas", R"({"type":"org.raftcs.sql"})");
+  const raftcs::Event reply =
+      Session(context.endpoint_list(), context.timeout_ms)
+          .admin(address, "engine_replicas", R"({"type":"org.raftcs.sql"})");
   replicas.clear();
   error = reply.ok() ? "" : describe(reply.status(), reply.text());
   if (!reply.ok()) return;

@@ -96,7 +96,7 @@ void SqlRunner::print(const SqlResult& result, After after) const {
     write_out(SqlOutput(context_.output, result.columns).add(result.rows), after);
   } else if (context_.json()) {
     print_json({{"changes", result.changes}, {"last_id", result.last_id}}, after);
-  } else if (tells_changes_ && result.changes > 0) {
+  } else if (prints_changes_ && result.changes > 0) {
     write_out(counted(result.changes, "row") + " changed\n", after);
   }
 }

@@ -27,9 +27,9 @@ void keep_settings(SqlService& service, const std::vector<Statement>& statements
 
 class SqlRunner {
  public:
-  // With `tells_changes`, the runner also prints the number of changed rows.
-  SqlRunner(const Context& context, SqlService& service, bool tells_changes)
-      : context_(context), service_(service), tells_changes_(tells_changes) {}
+  // With `prints_changes`, the runner also prints the number of changed rows.
+  SqlRunner(const Context& context, SqlService& service, bool prints_changes)
+      : context_(context), service_(service), prints_changes_(prints_changes) {}
 
   // A failure names the statement, and says what had taken effect before.
   void run(const std::vector<Statement>& statements);
@@ -41,7 +41,7 @@ class SqlRunner {
 
   const Context& context_;
   SqlService& service_;
-  bool tells_changes_;
+  bool prints_changes_;
 };
 
 }  // namespace tools

@@ -69,7 +69,7 @@ void SqliteFile::open(const std::string& address) {
                      nullptr, nullptr, nullptr);
 }
 
-void SqliteFile::fail_damaged(const std::string& what) const {
+void SqliteFile::fail_corrupt(const std::string& what) const {
   throw Failure(
       kUsage, terminal_text(path_) + " is corrupt: " + terminal_text(what) +
                   ". To salvage its data: sqlite3 FILE .recover | sqlite3 new.db, and import that");
@@ -83,7 +83,7 @@ void SqliteFile::fail(int code) const {
       throw Failure(kUsage,
                     name + " has a corrupt header, or is encrypted and must be decrypted first");
     case SQLITE_CORRUPT:
-      fail_damaged(words);
+      fail_corrupt(words);
     case SQLITE_READONLY:
       throw Failure(kUsage, "a program crashed while it wrote " + name +
                                 ". Open it once, which rolls back the incomplete transaction: "
@@ -125,8 +125,8 @@ void SqliteFile::check() const {
     return;
   Rows found(*this, made);
   if (!found.next()) return;
-  const std::string told = found.text(0);
-  if (told != "ok" && told.find(" value in ") == std::string::npos) fail_damaged(told);
+  const std::string result = found.text(0);
+  if (result != "ok" && result.find(" value in ") == std::string::npos) fail_corrupt(result);
 }
 
 bool SqliteFile::Rows::next() {

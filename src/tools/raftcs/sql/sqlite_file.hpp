@@ -48,7 +48,7 @@ class SqliteFile {
   };
   void open(const std::string& address);
   [[noreturn]] void fail(int code) const;
-  [[noreturn]] void fail_damaged(const std::string& what) const;
+  [[noreturn]] void fail_corrupt(const std::string& what) const;
 
   const std::string path_;
   std::unique_ptr<sqlite3, Close> db_;

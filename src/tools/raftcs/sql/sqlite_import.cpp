@@ -15,7 +15,7 @@ namespace tools {
 
 namespace {
 
-constexpr size_t kNamesTold = 5;
+constexpr size_t kNamesShownMax = 5;
 
 // Rejects the import if the service already uses one of the file's names, or has a conflicting
 // user_version or application_id.
@@ -29,7 +29,7 @@ void check_place(SqlService& service, const SqliteFile& file) {
   while (names.next())
     if (there.contains(names.text(0))) taken.push_back(terminal_text(names.text(1)));
   if (!taken.empty()) {
-    const size_t more = taken.size() - std::min(taken.size(), kNamesTold);
+    const size_t more = taken.size() - std::min(taken.size(), kNamesShownMax);
     taken.resize(taken.size() - more);
     throw Failure(kUsage,
                   "service " + service.name() + " has these already: " + join(taken, ", ") +

@@ -51,8 +51,26 @@ json trouble_json(const TroubleKind& kind, const Status& why) {
   return one;
 }
 
+// Distinguishes the faults of one kind that have different remedies. Null: there is no such code.
+const char* cause_of_trouble(Trouble trouble, const Status& why, const Standing& standing) {
+  if (trouble == Trouble::standing) return standing.has_other_disk() ? "other_disk" : nullptr;
+  if (trouble != Trouble::halted) return nullptr;
+  switch (why.code()) {
+    case RAFTCS_ERR_PLUGIN_LOAD:
+    case RAFTCS_ERR_PLUGIN_ABI:
+      return "plugin_unavailable";
+    case RAFTCS_ERR_PLUGIN_FAILED:
+      return "plugin_failed";
+    case RAFTCS_ERR_VERSION_MISMATCH:
+      return "version_mismatch";
+    default:
+      return nullptr;
+  }
+}
+
 // All that is wrong, the worst last; `health` is the text of that one.
-json troubles_json(const NodeState& node, const std::string& leaking_service) {
+json troubles_json(const NodeState& node, const Standing& standing,
+                   const std::string& leaking_service) {
   json list = json::array();
   for (size_t i = 0; i < kTroubles; ++i) {
     const auto trouble = static_cast<Trouble>(i);
@@ -60,6 +78,8 @@ json troubles_json(const NodeState& node, const std::string& leaking_service) {
     const TroubleKind& kind = kind_of(trouble);
     if (trouble != Trouble::service && trouble != Trouble::table_service) {
       list.push_back(trouble_json(kind, node.why(trouble)));
+      if (const char* cause = cause_of_trouble(trouble, node.why(trouble), standing))
+        list.back()["cause"] = cause;
       if (trouble == Trouble::low_memory && !leaking_service.empty())
         list.back().update({{"service", leaking_service}, {"code", "worker_memory"}});
       continue;
@@ -390,7 +410,7 @@ std::string Node::Impl::status_json() const {
          {"reseed", upkeep_.reseeding.is_marked()},
          {"health", node_.health.is_ok() ? "ok" : node_.health.text()},
          {"health_level", static_cast<int>(severity_of(node_))},
-         {"troubles", troubles_json(node_, upkeep_.memory.blamed_service())},
+         {"troubles", troubles_json(node_, members_.standing, upkeep_.memory.blamed_service())},
          {"limits", {{"sessions", node_.options.sessions_max}}},
          {"load",
           {{"commands_inflight", load.commands_inflight},

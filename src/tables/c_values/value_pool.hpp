@@ -84,12 +84,10 @@ class Root {
   std::vector<LentStrings::Loan> strings;
   std::set<Value*> dependents;  // scans of its lists and maps, which expire with it
 
- protected:
-  uint64_t origin_ = 0;
-
  private:
   const char* const name_;
   const Access access_;
+  uint64_t origin_ = 0;
 };
 
 class Cursor {

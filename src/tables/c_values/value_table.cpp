@@ -1,4 +1,4 @@
-// value_table.cpp: see value_table.hpp.
+// value_table.cpp: the handles of a table's rows, partial keys and scans, and when rows are stored.
 #include "tables/c_values/value_table.hpp"
 
 #include <algorithm>
@@ -11,11 +11,12 @@ namespace raftcs::tables::values {
 namespace {
 
 constexpr uint32_t kFirstBatchRows = 2, kBatchRowsMax = 1024;
+constexpr uint64_t kNoOrigin = RAFTCS_ORIGIN_UNKNOWN;
 
 // The transaction has recorded the reason, which takes precedence over any later one.
 Status status_from_txn(raftcs_status_t code) { return {code, {}}; }
 
-raftcs_packed_t optional_part(const std::string& packed) {
+raftcs_packed_t packed_or_null(const std::string& packed) {
   return {packed.empty() ? nullptr : packed.data(), packed.size()};
 }
 
@@ -27,10 +28,10 @@ std::string_view view_of(raftcs_packed_t packed) {
 
 // --- handles ------------------------------------------------------------------------------------
 
-// A table, a partial key or a row.
-class TableValues::Node : public Root {
+// The root of a handle that stands for a table, a partial key or a row.
+class TableValues::KeyedRoot : public Root {
  public:
-  explicit Node(TableValues& of) : Root(""), owner(of) {}
+  explicit KeyedRoot(TableValues& of) : Root(""), owner(of) {}
 
   std::string label() const override {
     if (value->key.empty()) return "table '" + owner.table_.name + "'";
@@ -42,12 +43,13 @@ class TableValues::Node : public Root {
 
   TableValues& owner;
   Value* value = nullptr;
-  uint64_t lookups = 0;  // that were not released
+  uint64_t open_handles = 0;  // lookups that have returned it, and that were not released yet
 };
 
-class TableValues::Range final : public Node {
+// The rows under a partial key. With an empty key it is the table itself, which never expires.
+class TableValues::Range final : public KeyedRoot {
  public:
-  using Node::Node;
+  using KeyedRoot::KeyedRoot;
 
   Result<Value*> at(std::span<const Scalar> key) override { return owner.look_up(value->key, key); }
   Result<uint64_t> count() override { return owner.count_under(*value); }
@@ -56,51 +58,63 @@ class TableValues::Range final : public Node {
             label() + " is not a row; give the whole key, or erase each row in a scan"};
   }
   Status release() override {
-    if (value == owner.handle_ || --lookups != 0) return Status::ok();
+    if (value == owner.handle_ || --open_handles != 0) return Status::ok();
     owner.ranges_.erase(value->key);
     owner.pool_.expire(value);
     return Status::ok();
   }
 };
 
-class TableValues::Row final : public Node {
+// One row, from the first ref() of its key to the last unref(), which expires its handle.
+//
+//   event                      `stored` becomes     `is_changed` becomes
+//   ref() creates it           unread               false
+//   load(), assign_stored()    absent or present
+//   begin_write()                                   true
+//   TableValues::store()       present              false
+//   erase()                    absent               false
+//
+// An origin identifies the stored row whose undeclared fields a value keeps (raftcs_row_t).
+class TableValues::Row final : public KeyedRoot {
  public:
-  enum class Stored : uint8_t { unread, absent, present };
-  using Node::Node;
+  enum class Stored : uint8_t { unread, absent, present };  // in the transaction's table
+  using KeyedRoot::KeyedRoot;
 
   const Type* key_type() const override { return &owner.table_.key; }
 
-  Status take(std::string_view packed, uint64_t its_origin) {
+  Status assign_stored(std::string_view packed, uint64_t row_origin) {
     stored = Stored::present;
-    origin_ = own_origin_ = its_origin;
+    set_origins(row_origin);
     return replace(value, packed);
   }
 
   // A row that this command has inserted gets an origin only when it is read back.
   Result<uint64_t> origin() override {
-    if (origin_ != 0 || !owner.table_.row.has_unknown || owner.is_query_) return origin_;
+    if (origin_to_store_ != kNoOrigin || !owner.table_.row.has_unknown || owner.is_query_)
+      return origin_to_store_;
     std::string packed;
     Out out(&packed);
-    if (!encode(value, {}, &out).is_ok()) return origin_;  // it is not a row yet
+    if (!encode(value, {}, &out).is_ok()) return origin_to_store_;  // it is still incomplete
     if (is_changed) RCS_TRY(owner.store(this));
     raftcs_row_t row{};
-    RCS_TRY(status_from_txn(
-        owner.txn_.get_row(&owner.txn_, owner.index_, value->key.data(), value->key.size(), &row)));
-    return origin_ = own_origin_ = row.origin;
+    RCS_TRY(status_from_txn(owner.txn_.get_row(&owner.txn_, owner.table_number_, value->key.data(),
+                                               value->key.size(), &row)));
+    set_origins(row.origin);
+    return row.origin;
   }
   // A new value keeps the undeclared fields that were stored under this key.
-  void replaced(uint64_t its_origin) override {
-    origin_ = its_origin != 0 ? its_origin : own_origin_;
+  void replaced(uint64_t row_origin) override {
+    origin_to_store_ = row_origin != kNoOrigin ? row_origin : origin_as_read_;
   }
-  uint64_t origin_to_store() const { return origin_; }
+  uint64_t origin_to_store() const { return origin_to_store_; }
 
-  // A row is read only when it is used, so a bound of a scan or a row that is erased is not.
+  // A row is read only when its value is used. So erasing it, or bounding a scan, reads nothing.
   Status load() override {
     if (stored != Stored::unread) return Status::ok();
     raftcs_row_t row{};
-    const raftcs_status_t code =
-        owner.txn_.get_row(&owner.txn_, owner.index_, value->key.data(), value->key.size(), &row);
-    if (code == RAFTCS_OK) return take(view_of(row.value), row.origin);
+    const raftcs_status_t code = owner.txn_.get_row(&owner.txn_, owner.table_number_,
+                                                    value->key.data(), value->key.size(), &row);
+    if (code == RAFTCS_OK) return assign_stored(view_of(row.value), row.origin);
     stored = Stored::absent;
     return code == RAFTCS_ERR_NOT_FOUND ? Status::ok() : status_from_txn(code);
   }
@@ -108,9 +122,7 @@ class TableValues::Row final : public Node {
   Status begin_write(const Field* field) override {
     RCS_TRY(check_writable());
     if (stored == Stored::absent && !is_changed) owner.new_rows_.emplace(stored_key, this);
-    if (owner.indexed_slots_ && (field == nullptr || value->presence != Value::Presence::set ||
-                                 owner.indexed_slots_->contains(field->slot)))
-      owner.moved_rows_.try_emplace(stored_key, this);
+    if (may_change_index(field)) owner.rows_with_stale_index_.try_emplace(stored_key, this);
     is_changed = true;
     return Status::ok();
   }
@@ -118,37 +130,45 @@ class TableValues::Row final : public Node {
   Result<bool> erase() override {
     RCS_TRY(check_writable());
     const raftcs_status_t code =
-        owner.txn_.erase(&owner.txn_, owner.index_, value->key.data(), value->key.size());
+        owner.txn_.erase(&owner.txn_, owner.table_number_, value->key.data(), value->key.size());
     if (code != RAFTCS_OK && code != RAFTCS_ERR_NOT_FOUND) return status_from_txn(code);
     const bool was_new = owner.new_rows_.erase(stored_key) != 0;
-    owner.moved_rows_.erase(stored_key);
-    ++owner.writes_;
+    owner.rows_with_stale_index_.erase(stored_key);
+    ++owner.write_count_;
     stored = Stored::absent;
     is_changed = false;
-    origin_ = own_origin_ = RAFTCS_ORIGIN_UNKNOWN;
+    set_origins(kNoOrigin);
     RCS_TRY(unset(value));
     return code == RAFTCS_OK || was_new;
   }
 
   Status release() override {
-    if (lookups == 0) return Status::ok();  // only a scan has it
-    --lookups;
-    return owner.let_go(this);
+    if (open_handles == 0) return Status::ok();  // only scans refer to it
+    --open_handles;
+    return owner.unref(this);
   }
 
-  std::string_view stored_key;  // the key in `rows_`; empty if the handle is not shared
+  std::string_view stored_key;  // the key in `shared_rows_`; empty if the handle is not shared
   Stored stored = Stored::unread;
   bool is_changed = false;
-  uint64_t users = 0;  // its lookups, and the scans that stand on it
+  uint64_t references = 0;  // its open handles, and the scans whose current row it is
 
  private:
+  bool may_change_index(const Field* field) const {
+    return owner.indexed_slots_ && (field == nullptr || value->presence != Value::Presence::set ||
+                                    owner.indexed_slots_->contains(field->slot));
+  }
+
   Status check_writable() const {
     if (!owner.is_query_) return Status::ok();
     return {RAFTCS_ERR_BAD_STATE, "a query cannot change " + label() +
                                       "; make it a command, or change a raftcs_copy of the row"};
   }
 
-  uint64_t own_origin_ = 0;  // with which it was read
+  void set_origins(uint64_t row_origin) { origin_to_store_ = origin_as_read_ = row_origin; }
+
+  uint64_t origin_as_read_ = kNoOrigin;   // of the row that is stored under this key
+  uint64_t origin_to_store_ = kNoOrigin;  // differs once another row is assigned to this one
 };
 
 // --- scans --------------------------------------------------------------------------------------
@@ -156,11 +176,13 @@ class TableValues::Row final : public Node {
 raftcs_range_t ScanBounds::range() const {
   return {.struct_size = sizeof(raftcs_range_t),
           .reverse = is_reversed ? 1u : 0u,
-          .start = optional_part(start),
-          .stop = optional_part(stop),
-          .prefix = optional_part(prefix)};
+          .start = packed_or_null(start),
+          .stop = packed_or_null(stop),
+          .prefix = packed_or_null(prefix)};
 }
 
+// A scan. It fetches rows in growing batches, and holds one reference to its current row. Any write
+// to the table discards the batch, and the scan then fetches again after `last_key_`.
 class TableValues::RowCursor final : public Cursor {
  public:
   RowCursor(TableValues& owner, Value* handle, ScanBounds bounds, StringLifetime strings)
@@ -171,34 +193,34 @@ class TableValues::RowCursor final : public Cursor {
 
   Result<bool> next() override {
     if (stage_ == Stage::ended) return false;
-    if (row_ != nullptr) RCS_TRY(owner_.let_go(std::exchange(row_, nullptr)));
+    if (row_ != nullptr) RCS_TRY(owner_.unref(std::exchange(row_, nullptr)));
     if (!owner_.new_rows_.empty()) RCS_TRY(owner_.store_new_rows());
-    if (bounds_.source != owner_.index_) RCS_TRY(owner_.store_moved_rows());
-    if (writes_seen_ != owner_.writes_) discard_batch();
-    if (rest_.empty() && stage_ == Stage::fetching) RCS_TRY(fetch());
-    if (rest_.empty()) {
+    if (bounds_.source != owner_.table_number_) RCS_TRY(owner_.store_rows_with_stale_index());
+    if (write_count_of_batch_ != owner_.write_count_) discard_batch();
+    if (unread_.empty() && stage_ == Stage::fetching) RCS_TRY(fetch());
+    if (unread_.empty()) {
       stage_ = Stage::ended;
       batch_ = std::string();
       batch_.shrink_to_fit();
       return false;
     }
-    In in(rest_);
+    In in(unread_);
     last_key_ = in.value();
     const std::string_view packed = in.value();
-    rest_ = in.rest();
-    const uint64_t origin = next_origin_ == 0 ? 0 : next_origin_++;
+    unread_ = in.rest();
+    const uint64_t origin = next_origin_ == kNoOrigin ? kNoOrigin : next_origin_++;
     // Rows cannot change in a query, so its scans need not share them.
     std::string stored_key;
     if (!owner_.is_query_)
       RCS_TRY(encode_key(owner_.table_, last_key_, KeyUse::whole, &stored_key));
-    row_ = owner_.use_row(last_key_, std::move(stored_key));
+    row_ = owner_.ref(last_key_, std::move(stored_key));
     if (strings_ == StringLifetime::call) Pool::keep_strings(row_->value);
-    if (row_->stored == Row::Stored::unread) RCS_TRY(row_->take(packed, origin));
+    if (row_->stored == Row::Stored::unread) RCS_TRY(row_->assign_stored(packed, origin));
     return true;
   }
 
   Status release() override {
-    if (row_ != nullptr) RCS_TRY(owner_.let_go(std::exchange(row_, nullptr)));
+    if (row_ != nullptr) RCS_TRY(owner_.unref(std::exchange(row_, nullptr)));
     owner_.pool_.expire(handle_);
     return Status::ok();
   }
@@ -208,15 +230,15 @@ class TableValues::RowCursor final : public Cursor {
 
   // Batches start small again, so a scan that writes at each step stays linear.
   void discard_batch() {
-    rest_ = {};
+    unread_ = {};
     stage_ = Stage::fetching;
     rows_max_ = kFirstBatchRows;
-    writes_seen_ = owner_.writes_;
+    write_count_of_batch_ = owner_.write_count_;
   }
 
   Status fetch() {
     const raftcs_range_t range = bounds_.range();
-    const raftcs_packed_t after = optional_part(last_key_);
+    const raftcs_packed_t after = packed_or_null(last_key_);
     raftcs_row_batch_t batch{};
     batch.struct_size = sizeof batch;
     batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
@@ -227,7 +249,7 @@ class TableValues::RowCursor final : public Cursor {
     if (code != RAFTCS_OK)
       return code == RAFTCS_ERR_NOT_FOUND ? Status::ok() : status_from_txn(code);
     batch_ = view_of(batch.values);
-    rest_ = batch_;
+    unread_ = batch_;
     index_scan_ = batch.scan;
     next_origin_ = batch.first_origin;
     if (batch.has_ended != 0) stage_ = Stage::last_batch;
@@ -242,17 +264,17 @@ class TableValues::RowCursor final : public Cursor {
   Row* row_ = nullptr;
   std::string last_key_;
   std::string batch_;
-  std::string_view rest_;  // of `batch_`
-  uint64_t next_origin_ = 0;
-  uint64_t index_scan_ = 0;
-  uint64_t writes_seen_ = 0;
+  std::string_view unread_;           // the rest of `batch_`
+  uint64_t next_origin_ = kNoOrigin;  // a batch's rows have consecutive origins
+  uint64_t index_scan_ = 0;           // as the last fetch has returned it
+  uint64_t write_count_of_batch_ = 0;
   uint32_t rows_max_ = kFirstBatchRows;
 };
 
 Result<std::string> TableValues::bound_of(const Value* handle) const {
   if (handle == nullptr) return std::string();
-  const auto* node = dynamic_cast<const Node*>(handle->root.get());
-  if (node != nullptr && &node->owner == this && !handle->key.empty()) return handle->key;
+  const auto* root = dynamic_cast<const KeyedRoot*>(handle->root.get());
+  if (root != nullptr && &root->owner == this && !handle->key.empty()) return handle->key;
   return {RAFTCS_ERR_INVALID_ARGUMENT, "a bound of a scan is a row or a partial key of table '" +
                                            table_.name + "', not " + label_of(*handle)};
 }
@@ -266,7 +288,7 @@ Result<Value*> TableValues::start_scan(const Value& prefix, const ScanRequest& r
             "RAFTCS_SCAN_PREFIX needs a row whose key is a str or bytes, not " + label_of(prefix)};
   RCS_ASSIGN(start, bound_of(request.start));
   RCS_ASSIGN(stop, bound_of(request.stop));
-  return make_scan({.source = index_,
+  return make_scan({.source = table_number_,
                     .prefix = prefix.key,
                     .start = std::move(start),
                     .stop = std::move(stop),
@@ -283,19 +305,19 @@ Value* TableValues::make_scan(ScanBounds bounds, StringLifetime strings) {
 Result<uint64_t> TableValues::count_under(const Value& prefix) {
   uint64_t count = 0;
   if (prefix.key.empty()) {
-    RCS_TRY(status_from_txn(txn_.count(&txn_, index_, &count)));
+    RCS_TRY(status_from_txn(txn_.count(&txn_, table_number_, &count)));
     return count + new_rows_.size();
   }
   RCS_ASSIGN(stored_prefix, encode_key(table_, prefix.key, KeyUse::prefix));
   for (auto row = new_rows_.lower_bound(stored_prefix);
        row != new_rows_.end() && row->first.starts_with(stored_prefix); ++row)
     ++count;
-  RCS_ASSIGN(stored, count_stored({.source = index_, .prefix = prefix.key}));
+  RCS_ASSIGN(stored, count_stored({.source = table_number_, .prefix = prefix.key}));
   return count + stored;
 }
 
 Result<uint64_t> TableValues::count_stored(const ScanBounds& bounds) {
-  if (bounds.source != index_) RCS_TRY(store_moved_rows());
+  if (bounds.source != table_number_) RCS_TRY(store_rows_with_stale_index());
   uint64_t count = 0;
   const raftcs_range_t range = bounds.range();
   raftcs_row_batch_t batch{};
@@ -303,7 +325,7 @@ Result<uint64_t> TableValues::count_stored(const ScanBounds& bounds) {
   batch.flags = RAFTCS_FETCH_KEYS;
   batch.rows_max = kBatchRowsMax;
   for (std::string last_key; batch.has_ended == 0; last_key = view_of(batch.last_key)) {
-    const raftcs_packed_t after = optional_part(last_key);
+    const raftcs_packed_t after = packed_or_null(last_key);
     const raftcs_status_t code =
         txn_.fetch(&txn_, bounds.source, &range, after.data, after.len, &batch);
     if (code == RAFTCS_ERR_NOT_FOUND) break;
@@ -315,13 +337,13 @@ Result<uint64_t> TableValues::count_stored(const ScanBounds& bounds) {
 
 // --- rows ---------------------------------------------------------------------------------------
 
-TableValues::TableValues(Pool& pool, raftcs_txn_t& txn, const Table& table, uint32_t index,
+TableValues::TableValues(Pool& pool, raftcs_txn_t& txn, const Table& table, uint32_t number,
                          bool is_query)
-    : pool_(pool), txn_(txn), table_(table), index_(index), is_query_(is_query) {
-  handle_ = use_range({});
+    : pool_(pool), txn_(txn), table_(table), table_number_(number), is_query_(is_query) {
+  handle_ = open_range({});
 }
 
-Value* TableValues::use_range(std::string_view prefix) {
+Value* TableValues::open_range(std::string_view prefix) {
   auto place = ranges_.find(prefix);
   if (place == ranges_.end()) {
     auto owned = std::make_unique<Range>(*this);
@@ -330,7 +352,7 @@ Value* TableValues::use_range(std::string_view prefix) {
     range->value->key = prefix;
     place = ranges_.emplace(range->value->key, range).first;
   }
-  ++place->second->lookups;
+  ++place->second->open_handles;
   return place->second->value;
 }
 
@@ -356,33 +378,33 @@ Result<Value*> TableValues::look_up(std::string_view prefix, std::span<const Sca
     out.raw(canonical);
     ++count;
   }
-  if (count < whole_count) return use_range(packed);
+  if (count < whole_count) return open_range(packed);
   RCS_ASSIGN(stored_key, encode_key(table_, packed, KeyUse::whole));
-  Row* row = use_row(packed, std::move(stored_key));
-  ++row->lookups;
+  Row* row = ref(packed, std::move(stored_key));
+  ++row->open_handles;
   return row->value;
 }
 
-TableValues::Row* TableValues::use_row(std::string_view key, std::string stored_key) {
-  const auto place = stored_key.empty() ? rows_.end() : rows_.lower_bound(stored_key);
-  if (place != rows_.end() && place->first == stored_key) {
-    ++place->second->users;
+TableValues::Row* TableValues::ref(std::string_view key, std::string stored_key) {
+  const auto place = stored_key.empty() ? shared_rows_.end() : shared_rows_.lower_bound(stored_key);
+  if (place != shared_rows_.end() && place->first == stored_key) {
+    ++place->second->references;
     return place->second;
   }
   auto owned = std::make_unique<Row>(*this);
   Row* row = owned.get();
   row->value = pool_.make_root(&table_.row, std::move(owned));
   row->value->key = key;
-  row->users = 1;
+  row->references = 1;
   if (!stored_key.empty())
-    row->stored_key = rows_.emplace_hint(place, std::move(stored_key), row)->first;
+    row->stored_key = shared_rows_.emplace_hint(place, std::move(stored_key), row)->first;
   return row;
 }
 
-Status TableValues::let_go(Row* row) {
-  if (--row->users != 0) return Status::ok();
+Status TableValues::unref(Row* row) {
+  if (--row->references != 0) return Status::ok();
   if (row->is_changed) RCS_TRY(store(row));
-  if (!row->stored_key.empty()) rows_.erase(rows_.find(row->stored_key));
+  if (!row->stored_key.empty()) shared_rows_.erase(shared_rows_.find(row->stored_key));
   pool_.expire(row->value);
   return Status::ok();
 }
@@ -392,13 +414,13 @@ Status TableValues::store(Row* row) {
   Out out(&packed);
   RCS_TRY(encode(row->value, {}, &out));
   const std::string& key = row->value->key;
-  RCS_TRY(status_from_txn(txn_.put_row(&txn_, index_, key.data(), key.size(), packed.data(),
+  RCS_TRY(status_from_txn(txn_.put_row(&txn_, table_number_, key.data(), key.size(), packed.data(),
                                        packed.size(), row->origin_to_store())));
   new_rows_.erase(row->stored_key);
-  if (!moved_rows_.empty()) moved_rows_.erase(row->stored_key);
+  if (!rows_with_stale_index_.empty()) rows_with_stale_index_.erase(row->stored_key);
   row->stored = Row::Stored::present;
   row->is_changed = false;
-  ++writes_;
+  ++write_count_;
   return Status::ok();
 }
 
@@ -410,7 +432,7 @@ Status TableValues::store_new_rows() {
 }
 
 Status TableValues::store_changes() {
-  for (const auto& [key, row] : rows_)
+  for (const auto& [key, row] : shared_rows_)
     if (row->is_changed) RCS_TRY(store(row));
   return Status::ok();
 }
@@ -421,20 +443,20 @@ void TableValues::open_index(const TableIndex& index) {
   if (!indexed_slots_) indexed_slots_.emplace();
   for (const IndexColumn& column : index.layout.columns)
     if (!column.steps.empty()) indexed_slots_->insert(column.steps.front().slot);
-  for (const auto& [key, row] : rows_)
-    if (row->is_changed) moved_rows_.try_emplace(key, row);
+  for (const auto& [key, row] : shared_rows_)
+    if (row->is_changed) rows_with_stale_index_.try_emplace(key, row);
 }
 
-Status TableValues::store_moved_rows() {
-  while (!moved_rows_.empty())
-    if (const Status stored = store(moved_rows_.begin()->second); !stored.is_ok())
+Status TableValues::store_rows_with_stale_index() {
+  while (!rows_with_stale_index_.empty())
+    if (const Status stored = store(rows_with_stale_index_.begin()->second); !stored.is_ok())
       return stored.with_context("a row must be complete before an index of its table is read");
   return Status::ok();
 }
 
 // It fetches only the key, because the call may hold the row already.
 Result<Value*> TableValues::find_unique(uint32_t index, std::string_view fields) {
-  RCS_TRY(store_moved_rows());
+  RCS_TRY(store_rows_with_stale_index());
   raftcs_row_batch_t batch{};
   batch.struct_size = sizeof batch;
   batch.flags = RAFTCS_FETCH_ONE | RAFTCS_FETCH_KEYS;
@@ -444,8 +466,8 @@ Result<Value*> TableValues::find_unique(uint32_t index, std::string_view fields)
   if (code == RAFTCS_ERR_NOT_FOUND) return static_cast<Value*>(nullptr);
   RCS_TRY(status_from_txn(code));
   RCS_ASSIGN(stored_key, encode_key(table_, view_of(batch.values), KeyUse::whole));
-  Row* row = use_row(view_of(batch.values), std::move(stored_key));
-  ++row->lookups;
+  Row* row = ref(view_of(batch.values), std::move(stored_key));
+  ++row->open_handles;
   return row->value;
 }
 

@@ -3,31 +3,36 @@
 //
 // The database is a host file. Journals and sort files are temporary: they stay in memory, and
 // above a size limit spill to host files that are deleted on close.
+//
+// Replicas compare the database file, so each page loses its unused bytes before it is written:
+// see raftcs_detail/sqlite_pages.hpp.
 #pragma once
 
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <bitset>
 #include <cstring>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "raftcs_detail/sqlite_pages.hpp"
 #include "raftcs_plugin.hpp"
 
 namespace raftcs_sm {
+
+namespace sqlite_pages = ::raftcs::detail::sqlite_pages;
 
 class SqliteFiles {
  public:
   explicit SqliteFiles(const raftcs_files_t* files)
       : files_(files), name_("raftcs-" + std::to_string(reinterpret_cast<uintptr_t>(this))) {
     vfs_.iVersion = 2;
-    vfs_.szOsFile = sizeof(Opened);
-    vfs_.mxPathname = 512;
+    vfs_.szOsFile = sizeof(OpenFile);
+    vfs_.mxPathname = kPathBytesMax;
     vfs_.zName = name_.c_str();
     vfs_.pAppData = this;
-    fill(&vfs_);
+    set_vfs_methods(&vfs_);
     sqlite3_vfs_register(&vfs_, 0);
   }
   ~SqliteFiles() { sqlite3_vfs_unregister(&vfs_); }
@@ -39,119 +44,65 @@ class SqliteFiles {
   // The change counter at the start of the running transaction. Each writing transaction raises it.
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
-  bool cleans_pages() const { return pages_ < kCleanedPagesMax; }  // see clean()
-  void zero_padding(bool zeroes) { zeroes_padding_ = zeroes; }     // see clean_padding()
-  // The page count that one transaction must not pass: see kCleanedPagesMax.
-  uint32_t reachable_pages() const { return cleans_pages() ? (1u << 25) - 1 : UINT32_MAX - 1; }
+  // Whether written pages lose their unused bytes. The first page always does.
+  bool cleans_pages() const { return pages_ < kCleanedPagesMax; }
+  void zero_padding(bool zeroes) { zeroes_padding_ = zeroes; }  // see zero_cell_padding()
+  // The page count that one transaction must not pass: see kFirstAmbiguousPage.
+  uint32_t reachable_pages() const {
+    return cleans_pages() ? kFirstAmbiguousPage - 1 : UINT32_MAX - 1;
+  }
   // Limits the size of each journal or sort file.
-  void limit_temporary_bytes(uint64_t most) { temporary_bytes_max_ = most; }
+  void limit_temporary_bytes(uint64_t bytes_max) { temporary_bytes_max_ = bytes_max; }
   uint64_t temporary_bytes_max() const { return temporary_bytes_max_; }
   // The schema version in the file, which changes with every schema change.
-  uint32_t schema_version() { return in_head(40); }
-  uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
+  uint32_t schema_version() { return header_field(sqlite_pages::kSchemaCookieOffset); }
+  // The change counter, as it is in the file now.
+  uint32_t last_change() { return header_field(sqlite_pages::kChangeCounterOffset); }
   bool has_written() const { return has_written_; }  // since this object was created
   bool was_too_large() { return std::exchange(was_too_large_, false); }  // a journal or a sort
   bool has_failed() const { return has_failed_; }  // the host could not read or write
 
  private:
-  // A temporary file: a journal or a sort. Its tail is in memory, and the rest in a host file.
-  struct Passing {
-    uint32_t file = 0;
-    uint64_t in_file = 0;  // the bytes in the host file; 0: there is no host file
-    std::string bytes;     // the bytes that follow them
+  // A journal or a sort file. It begins in memory. Whenever kSpillBytes have gathered there, they
+  // move to the end of a host file, which exists as long as `spilled_bytes` is not 0.
+  struct TempFile {
+    uint32_t host_file = 0;
+    uint64_t spilled_bytes = 0;
+    std::string tail;  // the bytes that follow those in the host file
 
-    uint64_t size() const { return in_file + bytes.size(); }
+    uint64_t size() const { return spilled_bytes + tail.size(); }
   };
-  struct Opened {
+  // SQLite allocates this for each file that it opens.
+  struct OpenFile {
     sqlite3_file base;
-    SqliteFiles* of;
-    Passing* passing;  // null for the database
-    uint32_t file;
+    SqliteFiles* owner;
+    TempFile* temp;      // owned until xClose; null for the database
+    uint32_t host_file;  // of the database
   };
-  static constexpr size_t kInMemoryMax = 4 << 20;     // per temporary file; whole pages
-  static constexpr uint64_t kPassingMax = 256 << 20;  // the default limit per temporary file
-  // An overflow page begins with the number of the next one. From 2^25 on, that number can look
-  // like the header of a B-tree page. One transaction adds fewer pages than this margin.
-  static constexpr uint32_t kCleanedPagesMax = (1u << 25) - 3 * 65'536;
+  static constexpr size_t kSpillBytes = 4 << 20;  // a whole number of pages
+  static constexpr uint64_t kDefaultTemporaryBytesMax = 256 << 20;
+  // An overflow page begins with the number of the next one. From this page on, that number can
+  // look like the header of a B-tree page.
+  static constexpr uint32_t kFirstAmbiguousPage = 1u << 25;
+  // One transaction adds fewer pages than this margin.
+  static constexpr uint32_t kCleanedPagesMax = kFirstAmbiguousPage - 3 * 65'536;
+  static constexpr int kPathBytesMax = 512, kSectorBytes = 512;
+  static constexpr sqlite3_int64 kUnixEpochMs = 210'866'760'000'000;  // as a Julian date
+  static constexpr double kMsPerDay = 86'400'000.0;
 
-  static Opened& opened(sqlite3_file* file) { return *reinterpret_cast<Opened*>(file); }
-  static SqliteFiles& of(sqlite3_vfs* vfs) { return *static_cast<SqliteFiles*>(vfs->pAppData); }
-
-  static size_t u16_at(const uint8_t* b) { return size_t{b[0]} << 8 | b[1]; }
-  static uint32_t u32(const uint8_t* b) {
-    return uint32_t{b[0]} << 24 | uint32_t{b[1]} << 16 | uint32_t{b[2]} << 8 | b[3];
+  static OpenFile& open_file(sqlite3_file* file) { return *reinterpret_cast<OpenFile*>(file); }
+  static SqliteFiles& owner_of(sqlite3_vfs* vfs) {
+    return *static_cast<SqliteFiles*>(vfs->pAppData);
   }
-  uint32_t in_head(uint64_t offset) {
-    uint8_t bytes[4] = {};
-    (void)read(main_, bytes, sizeof bytes, offset);
-    return u32(bytes);
+
+  uint32_t header_field(uint64_t offset) {
+    uint8_t bytes[sqlite_pages::kHeaderFieldBytes] = {};
+    (void)read(database_, bytes, sizeof bytes, offset);
+    return sqlite_pages::read_u32(bytes);
   }
   bool failed(raftcs_status_t status) {
     has_failed_ = has_failed_ || status != RAFTCS_OK;
     return status != RAFTCS_OK;
-  }
-
-  // Zeroes the bytes that SQLite never reads and that differ between its versions: the free space
-  // of a B-tree page, and the version number in the first page.
-  static void clean(uint8_t* page, size_t size, bool is_first) {
-    const auto u16 = [page](size_t at) { return u16_at(page + at); };
-    const size_t head = is_first ? 100 : 0;
-    if (is_first) std::memset(page + 96, 0, 4);
-    if (page[head] != 2 && page[head] != 5 && page[head] != 10 && page[head] != 13) return;
-    const size_t cells = head + (page[head] < 10 ? 12 : 8) + 2 * u16(head + 3);
-    const size_t contents = u16(head + 5) != 0 ? u16(head + 5) : 65'536;
-    if (cells > contents || contents > size) return;
-    std::memset(page + cells, 0, contents - cells);
-    for (size_t block = u16(head + 1); block != 0;) {
-      if (block < contents || block + 4 > size || u16(block + 2) < 4 ||
-          block + u16(block + 2) > size)
-        return;
-      const size_t next = u16(block);
-      std::memset(page + block + 4, 0, u16(block + 2) - 4);
-      if (next != 0 && next <= block) return;
-      block = next;
-    }
-  }
-
-  // A key of 0, 1 or '' in a WITHOUT ROWID table is a cell of three bytes. SQLite pads it to four
-  // with a byte of the cell that it formatted before, which a restarted member does not have.
-  static void clean_padding(uint8_t* page, size_t size) {
-    if (page[0] == 2) clean_between_cells(page, size);
-    if (page[0] != 10) return;  // a leaf of an index
-    for (size_t at = 8, end = std::min(8 + 2 * u16_at(page + 3), size); at < end; at += 2) {
-      const size_t cell = u16_at(page + at);
-      if (cell + 4 <= size && page[cell] == 2) page[cell + 3] = 0;
-    }
-  }
-  // A DELETE may move such a cell to an interior page, where its padding belongs to nothing.
-  static void clean_between_cells(uint8_t* page, size_t size) {
-    std::bitset<65'536> is_cell;
-    const size_t end = std::min(12 + 2 * u16_at(page + 3), size);
-    for (size_t at = 12; at < end; at += 2) is_cell[u16_at(page + at)] = true;
-    size_t free_block = u16_at(page + 1);
-    for (size_t at = std::max(u16_at(page + 5), end); at < size;) {
-      if (is_cell[at]) {
-        at = end_of_interior_cell(page, size, at);
-      } else if (at == free_block && at + 4 <= size) {
-        free_block = u16_at(page + at);
-        at += std::max<size_t>(u16_at(page + at + 2), 4);
-      } else {
-        page[at++] = 0;
-      }
-    }
-  }
-  // A page number, the size of the key, and the key or its beginning ("B-tree Pages" in SQLite's
-  // file format).
-  static size_t end_of_interior_cell(const uint8_t* page, size_t size, size_t at) {
-    size_t key = 0;
-    for (at += 4; at < size;) {
-      key = key << 7 | (page[at] & 0x7f);
-      if (page[at++] < 0x80) break;
-    }
-    const size_t most = (size - 12) * 64 / 255 - 23, least = (size - 12) * 32 / 255 - 23;
-    if (key <= most) return at + key;
-    const size_t rest = least + (key - least) % (size - 4);
-    return at + (rest <= most ? rest : least) + 4;
   }
 
   int read(uint32_t file, void* out, size_t size, uint64_t offset) {
@@ -166,119 +117,126 @@ class SqliteFiles {
     return failed(files_->write(files_, file, offset, data, size)) ? SQLITE_IOERR_WRITE : SQLITE_OK;
   }
 
-  int read_main(uint32_t file, void* out, size_t size, uint64_t offset) {
-    const int done = read(file, out, size, offset);
-    if (offset <= 24 && offset + size >= 32) {  // SQLite reads this when a transaction begins
-      change_counter_ = u32(static_cast<uint8_t*>(out) + (24 - offset));
-      pages_ = u32(static_cast<uint8_t*>(out) + (28 - offset));
+  int read_database(uint32_t file, void* out, size_t size, uint64_t offset) {
+    using namespace sqlite_pages;
+    const int result = read(file, out, size, offset);
+    // SQLite reads these two fields when a transaction begins.
+    if (offset <= kChangeCounterOffset && offset + size >= kPageCountOffset + kHeaderFieldBytes) {
+      change_counter_ = read_u32(static_cast<uint8_t*>(out) + (kChangeCounterOffset - offset));
+      pages_ = read_u32(static_cast<uint8_t*>(out) + (kPageCountOffset - offset));
     }
-    return done;
+    return result;
   }
-  int write_main(uint32_t file, const void* data, size_t size, uint64_t offset) {
-    uint8_t page[65'536];
-    const bool is_page = size >= 512 && (size & (size - 1)) == 0 && offset % size == 0;
-    if (is_page && (offset == 0 || cleans_pages())) {
+  int write_database(uint32_t file, const void* data, size_t size, uint64_t offset) {
+    uint8_t page[sqlite_pages::kPageBytesMax];
+    if (sqlite_pages::is_whole_page(size, offset) && (offset == 0 || cleans_pages())) {
       std::memcpy(page, data, size);
-      clean(page, size, offset == 0);
-      if (zeroes_padding_) clean_padding(page, size);
+      sqlite_pages::zero_unused_bytes(page, size, offset == 0);
+      if (zeroes_padding_) sqlite_pages::zero_cell_padding(page, size);
       data = page;
     }
     return write(file, data, size, offset);
   }
 
-  int read_passing(const Passing& from, void* out, size_t size, uint64_t offset) {
+  int read_temp(const TempFile& from, void* out, size_t size, uint64_t offset) {
     auto* to = static_cast<uint8_t*>(out);
-    if (offset < from.in_file) {
-      const size_t n = std::min<uint64_t>(size, from.in_file - offset);
-      if (const int done = read(from.file, to, n, offset); done != SQLITE_OK) return done;
+    if (offset < from.spilled_bytes) {
+      const size_t n = std::min<uint64_t>(size, from.spilled_bytes - offset);
+      if (const int result = read(from.host_file, to, n, offset); result != SQLITE_OK)
+        return result;
       to += n;
       size -= n;
       offset += n;
     }
-    const uint64_t at = offset - from.in_file;
-    const size_t n = at < from.bytes.size() ? std::min(size, from.bytes.size() - at) : 0;
-    if (n > 0) std::copy_n(from.bytes.data() + at, n, to);
+    const uint64_t at = offset - from.spilled_bytes;
+    const size_t n = at < from.tail.size() ? std::min(size, from.tail.size() - at) : 0;
+    if (n > 0) std::copy_n(from.tail.data() + at, n, to);
     std::memset(to + n, 0, size - n);
     return n == size ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
   }
-  int write_passing(Passing* to, const void* data, size_t size, uint64_t offset) {
+  int write_temp(TempFile* to, const void* data, size_t size, uint64_t offset) {
     if (offset + size > temporary_bytes_max_) {
       was_too_large_ = true;
       return SQLITE_FULL;
     }
     const auto* from = static_cast<const char*>(data);
-    if (offset < to->in_file) {
-      const size_t n = std::min<uint64_t>(size, to->in_file - offset);
-      if (const int done = write(to->file, from, n, offset); done != SQLITE_OK) return done;
+    if (offset < to->spilled_bytes) {
+      const size_t n = std::min<uint64_t>(size, to->spilled_bytes - offset);
+      if (const int result = write(to->host_file, from, n, offset); result != SQLITE_OK)
+        return result;
       from += n;
       size -= n;
       offset += n;
     }
     if (size == 0) return SQLITE_OK;
-    const uint64_t at = offset - to->in_file;
-    if (to->bytes.size() < at) to->bytes.resize(at);
-    to->bytes.replace(at, size, from, size);
-    return to->bytes.size() < kInMemoryMax ? SQLITE_OK : move_to_file(to);
+    const uint64_t at = offset - to->spilled_bytes;
+    if (to->tail.size() < at) to->tail.resize(at);
+    to->tail.replace(at, size, from, size);
+    return to->tail.size() < kSpillBytes ? SQLITE_OK : spill(to);
   }
-  int move_to_file(Passing* one) {
+  int spill(TempFile* temp) {
     // Find an unused name. Closed files have been deleted.
-    for (int i = 0; one->in_file == 0; ++i) {
+    for (int i = 0; temp->spilled_bytes == 0; ++i) {
       const std::string name = "passing-" + std::to_string(i);
-      if (files_->open(files_, name.c_str(), 0, &one->file) == RAFTCS_OK) continue;
-      if (failed(files_->open(files_, name.c_str(), 1, &one->file))) return SQLITE_CANTOPEN;
+      if (files_->open(files_, name.c_str(), 0, &temp->host_file) == RAFTCS_OK) continue;
+      if (failed(files_->open(files_, name.c_str(), 1, &temp->host_file))) return SQLITE_CANTOPEN;
       break;
     }
-    const size_t n = one->bytes.size() / kInMemoryMax * kInMemoryMax;
-    const int done = write(one->file, one->bytes.data(), n, one->in_file);
-    one->in_file += n;
-    one->bytes.erase(0, n);
-    return done;
+    const size_t n = temp->tail.size() / kSpillBytes * kSpillBytes;
+    const int result = write(temp->host_file, temp->tail.data(), n, temp->spilled_bytes);
+    temp->spilled_bytes += n;
+    temp->tail.erase(0, n);
+    return result;
   }
-  int cut_passing(Passing* one, uint64_t size) {
-    if (size >= one->in_file) return one->bytes.resize(size - one->in_file), SQLITE_OK;
-    one->bytes.clear();
-    one->in_file = size;
-    const raftcs_status_t done =
-        size == 0 ? files_->remove(files_, one->file) : files_->truncate(files_, one->file, size);
-    return failed(done) ? SQLITE_IOERR_TRUNCATE : SQLITE_OK;
+  int truncate_temp(TempFile* temp, uint64_t size) {
+    if (size >= temp->spilled_bytes) {
+      temp->tail.resize(size - temp->spilled_bytes);
+      return SQLITE_OK;
+    }
+    temp->tail.clear();
+    temp->spilled_bytes = size;
+    const raftcs_status_t status = size == 0 ? files_->remove(files_, temp->host_file)
+                                             : files_->truncate(files_, temp->host_file, size);
+    return failed(status) ? SQLITE_IOERR_TRUNCATE : SQLITE_OK;
   }
 
-  static const sqlite3_io_methods* methods() {
+  static const sqlite3_io_methods* io_methods() {
     static const sqlite3_io_methods all = [] {
       sqlite3_io_methods m{};
       m.iVersion = 1;
       m.xClose = [](sqlite3_file* file) {
-        const Opened& f = opened(file);
-        const std::unique_ptr<Passing> gone(f.passing);
-        return gone ? f.of->cut_passing(gone.get(), 0) : SQLITE_OK;
+        const OpenFile& f = open_file(file);
+        const std::unique_ptr<TempFile> temp(f.temp);
+        return temp ? f.owner->truncate_temp(temp.get(), 0) : SQLITE_OK;
       };
       m.xRead = [](sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
-        const Opened& f = opened(file);
+        const OpenFile& f = open_file(file);
         const auto n = static_cast<size_t>(size);
         const auto at = static_cast<uint64_t>(offset);
-        return f.passing != nullptr ? f.of->read_passing(*f.passing, out, n, at)
-                                    : f.of->read_main(f.file, out, n, at);
+        return f.temp != nullptr ? f.owner->read_temp(*f.temp, out, n, at)
+                                 : f.owner->read_database(f.host_file, out, n, at);
       };
       m.xWrite = [](sqlite3_file* file, const void* data, int size, sqlite3_int64 offset) {
-        const Opened& f = opened(file);
+        const OpenFile& f = open_file(file);
         const auto n = static_cast<size_t>(size);
         const auto at = static_cast<uint64_t>(offset);
-        return f.passing != nullptr ? f.of->write_passing(f.passing, data, n, at)
-                                    : f.of->write_main(f.file, data, n, at);
+        return f.temp != nullptr ? f.owner->write_temp(f.temp, data, n, at)
+                                 : f.owner->write_database(f.host_file, data, n, at);
       };
       m.xTruncate = [](sqlite3_file* file, sqlite3_int64 size) {
-        const Opened& f = opened(file);
+        const OpenFile& f = open_file(file);
         const auto to = static_cast<uint64_t>(size);
-        if (f.passing != nullptr) return f.of->cut_passing(f.passing, to);
-        return f.of->failed(f.of->files_->truncate(f.of->files_, f.file, to))
+        if (f.temp != nullptr) return f.owner->truncate_temp(f.temp, to);
+        return f.owner->failed(f.owner->files_->truncate(f.owner->files_, f.host_file, to))
                    ? SQLITE_IOERR_TRUNCATE
                    : SQLITE_OK;
       };
       m.xSync = [](sqlite3_file*, int) { return SQLITE_OK; };  // the host syncs
       m.xFileSize = [](sqlite3_file* file, sqlite3_int64* out) {
-        const Opened& f = opened(file);
-        uint64_t size = f.passing != nullptr ? f.passing->size() : 0;
-        if (f.passing == nullptr && f.of->failed(f.of->files_->size(f.of->files_, f.file, &size)))
+        const OpenFile& f = open_file(file);
+        uint64_t size = f.temp != nullptr ? f.temp->size() : 0;
+        const raftcs_files_t* files = f.owner->files_;
+        if (f.temp == nullptr && f.owner->failed(files->size(files, f.host_file, &size)))
           return SQLITE_IOERR_FSTAT;
         *out = static_cast<sqlite3_int64>(size);
         return SQLITE_OK;
@@ -286,7 +244,7 @@ class SqliteFiles {
       m.xLock = m.xUnlock = [](sqlite3_file*, int) { return SQLITE_OK; };
       m.xCheckReservedLock = [](sqlite3_file*, int* out) { return *out = 0, SQLITE_OK; };
       m.xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; };
-      m.xSectorSize = [](sqlite3_file*) { return 512; };
+      m.xSectorSize = [](sqlite3_file*) { return kSectorBytes; };
       m.xDeviceCharacteristics = [](sqlite3_file*) {
         return SQLITE_IOCAP_POWERSAFE_OVERWRITE | SQLITE_IOCAP_SAFE_APPEND |
                SQLITE_IOCAP_UNDELETABLE_WHEN_OPEN;  // so a journal stays open
@@ -296,19 +254,19 @@ class SqliteFiles {
     return &all;
   }
 
-  static void fill(sqlite3_vfs* vfs) {
+  static void set_vfs_methods(sqlite3_vfs* vfs) {
     vfs->xOpen = [](sqlite3_vfs* v, const char* name, sqlite3_file* file, int flags, int* out) {
-      Opened& f = opened(file);
+      OpenFile& f = open_file(file);
       f = {};
-      f.of = &of(v);
-      const raftcs_files_t* files = f.of->files_;
+      f.owner = &owner_of(v);
+      const raftcs_files_t* files = f.owner->files_;
       if ((flags & SQLITE_OPEN_MAIN_DB) == 0)
-        f.passing = new (std::nothrow) Passing;
-      else if (name == nullptr || f.of->failed(files->open(files, name, 1, &f.file)))
+        f.temp = new (std::nothrow) TempFile;
+      else if (name == nullptr || f.owner->failed(files->open(files, name, 1, &f.host_file)))
         return SQLITE_CANTOPEN;
-      if ((flags & SQLITE_OPEN_MAIN_DB) == 0 && f.passing == nullptr) return SQLITE_IOERR;
-      if (f.passing == nullptr) f.of->main_ = f.file;
-      f.base.pMethods = methods();
+      if ((flags & SQLITE_OPEN_MAIN_DB) == 0 && f.temp == nullptr) return SQLITE_IOERR;
+      if (f.temp == nullptr) f.owner->database_ = f.host_file;
+      f.base.pMethods = io_methods();
       if (out != nullptr) *out = flags;
       return SQLITE_OK;
     };
@@ -324,24 +282,22 @@ class SqliteFiles {
     };
     vfs->xSleep = [](sqlite3_vfs*, int us) { return us; };
     vfs->xCurrentTimeInt64 = [](sqlite3_vfs* v, sqlite3_int64* out) {
-      *out = kEpochMs + of(v).now_ms_;
+      *out = kUnixEpochMs + owner_of(v).now_ms_;
       return SQLITE_OK;
     };
     vfs->xCurrentTime = [](sqlite3_vfs* v, double* out) {
-      *out = static_cast<double>(kEpochMs + of(v).now_ms_) / 86'400'000.0;
+      *out = static_cast<double>(kUnixEpochMs + owner_of(v).now_ms_) / kMsPerDay;
       return SQLITE_OK;
     };
     vfs->xGetLastError = [](sqlite3_vfs*, int, char*) { return 0; };
   }
 
-  static constexpr sqlite3_int64 kEpochMs = 210'866'760'000'000;  // 1970, as SQLite counts
-
   const raftcs_files_t* const files_;
   const std::string name_;
   sqlite3_vfs vfs_{};
   sqlite3_int64 now_ms_ = 0;
-  uint64_t temporary_bytes_max_ = kPassingMax;
-  uint32_t main_ = 0;
+  uint64_t temporary_bytes_max_ = kDefaultTemporaryBytesMax;
+  uint32_t database_ = 0;
   uint32_t change_counter_ = 0, pages_ = 0;
   bool has_failed_ = false, has_written_ = false, was_too_large_ = false;
   bool zeroes_padding_ = false;

@@ -11,7 +11,6 @@
 #include "base/check.hpp"
 #include "sys/clock.hpp"
 #include "sys/memory_file.hpp"
-#include "tables/types/arguments.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -162,25 +161,13 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
                                               " ms (plugins.timeout_ms)"};
   if (!hello.is_supported())
     return {RAFTCS_ERR_PLUGIN_ABI,
-            "it has loaded a libraftcs of another release; it needs the library of this node"};
+            "its libraftcs speaks worker protocol " + std::to_string(hello.protocol) +
+                ", and this node only " + std::to_string(tables::kWorkerProtocol) +
+                ". Let it load the node's library, or rebuild it with the node's release"};
   if (!hello.error.empty()) return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
   timeout_ns_ = hello.timeout_ms * kNsPerMs;
-  protocol_ = hello.protocol;
-  if (protocol_ == tables::kWorkerProtocolUnmetered) {
-    RCS_ASSIGN(definition, tables::parse_definition(hello.definition));
-    definition_ = std::move(definition);
-  }
   setup_.registry->add(process_.get(), setup_.service);
   return hello;
-}
-
-tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::Pinned& applied) {
-  if (protocol_ != tables::kWorkerProtocolUnmetered) return exchange(batch, applied);
-  tables::Batch adapted = tables::GrowthMeter::shorten(batch);
-  for (tables::Call& call : adapted.calls) tables::resolve_argument_names(definition_, &call);
-  tables::BatchResult done = exchange(adapted, applied);
-  meter_.measure(batch, applied->tree(), &done.results);
-  return done;
 }
 
 // Every call starts within the batch's first slice, so each has at least its whole deadline.
@@ -188,7 +175,7 @@ void LinkedWorker::begin(const tables::Batch& batch, const tables::Pinned& appli
   RCS_CHECK(exchange_.phase == Exchange::Phase::none);
   exchange_ = {.phase = Exchange::Phase::sending,
                .deadline = sys::mono_now() + timeout_ns_ + tables::kBatchSliceNs,
-               .request = tables::encode(batch, protocol_),
+               .request = tables::encode(batch),
                .memory_fd = memory_.lock() == applied->memory ? -1 : applied->memory->fd()};
   memory_ = applied->memory;
   output_.forget();
@@ -210,7 +197,7 @@ std::optional<tables::BatchResult> LinkedWorker::receive(
   const auto fits = [&](const tables::CallResult& each) {
     return each.bytes() <= batch.limits.transaction_bytes;
   };
-  if (!tables::decode(message, &done.results, protocol_) || done.results.empty() ||
+  if (!tables::decode(message, &done.results) || done.results.empty() ||
       done.results.size() > batch.calls.size() || !std::ranges::all_of(done.results, fits)) {
     exchange_.phase = Exchange::Phase::malformed;
     return std::nullopt;
@@ -224,7 +211,7 @@ std::optional<tables::BatchResult> LinkedWorker::receive(
 bool LinkedWorker::try_send(const tables::Batch& batch, const tables::Pinned& applied) {
   size_t bytes = 0;
   for (const tables::Call& call : batch.calls) bytes += call.payload.size();
-  if (protocol_ == tables::kWorkerProtocolUnmetered || bytes > kUnblockedBytesMax) return false;
+  if (bytes > kUnblockedBytesMax) return false;
   begin(batch, applied);
   return send([](short) { return false; });
 }
@@ -246,8 +233,7 @@ std::vector<int> LinkedWorker::other_fds() const {
   return all;
 }
 
-tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
-                                           const tables::Pinned& applied) {
+tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::Pinned& applied) {
   if (exchange_.phase == Exchange::Phase::none) begin(batch, applied);
   const tables::WorkerLink::Wait in_time = [&](short events) {
     return wait_until_deadline(events);

@@ -11,7 +11,6 @@
 #include "server/table_workers/starting_worker.hpp"
 #include "server/table_workers/worker_registry.hpp"
 #include "sys/child_process.hpp"
-#include "tables/rows/growth_meter.hpp"
 
 namespace raftcs::server {
 
@@ -66,7 +65,6 @@ class LinkedWorker final : public StartingWorker {
   std::optional<tables::BatchResult> receive(const tables::Batch& batch,
                                              const tables::WorkerLink::Wait& may_continue);
   LinkedWorker(const WorkerSetup& setup, int socket);
-  tables::BatchResult exchange(const tables::Batch& batch, const tables::Pinned& applied);
   bool wait(short events, Mono until);
   bool wait_until_deadline(short events);
   std::string how_it_ended();
@@ -78,9 +76,6 @@ class LinkedWorker final : public StartingWorker {
   Exchange exchange_;
   std::shared_ptr<tables::Progress> progress_;
   DurationNs timeout_ns_ = 0;
-  uint32_t protocol_ = tables::kWorkerProtocol;
-  tables::GrowthMeter meter_;                  // only for kWorkerProtocolUnmetered
-  tables::Definition definition_;              // only for kWorkerProtocolUnmetered
   std::weak_ptr<const store::Memory> memory_;  // the memory that the worker has mapped
 
   std::unique_ptr<sys::ChildProcess> process_;

@@ -114,8 +114,7 @@ class FileCode final : public LoadedCode {
  private:
   // Code that cannot run from a copy needs files beside it. A script's binding checks its source.
   bool is_self_contained(std::string_view bytes) {
-    if (bytes.starts_with("#!") && (definition.has_old_binding || definition.has_old_library))
-      return false;
+    if (bytes.starts_with("#!") && definition.has_old_binding) return false;
     if (prefers_copy_ || bytes.find('\0') == std::string_view::npos) return true;
     if (!path_.ends_with(".run")) return false;
     if (const auto data =

@@ -130,7 +130,7 @@ std::string MemberCode::index_refusal(const tables::Code& code) const {
 // its old code until the indexes of the new code are ready.
 bool MemberCode::waits_for_indexes(const tables::Code& code) const {
   return is_recorded() && !is_enforced() && running_ != nullptr &&
-         !running_->definition.has_old_library && !code.definition.indexes.empty() &&
+         !code.definition.indexes.empty() &&
          indexes_.delays(tables::bound_to(applied_->tree(), code));
 }
 

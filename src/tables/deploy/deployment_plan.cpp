@@ -218,9 +218,7 @@ class DeploymentPlanner {
 
   // Starts to build the new indexes of the code, if older code can serve meanwhile.
   bool waits_for_indexes(const Code& code) {
-    if (code.definition.indexes.empty() || code.is_embedded ||
-        (view_.running != nullptr && view_.running->definition.has_old_library))
-      return false;
+    if (code.definition.indexes.empty() || code.is_embedded) return false;
     const Definition bound = bound_to(applied_, code);
     if (!indexes_.delays(bound)) return false;
     if (!has_predecessor(leader())) return count_voters(is_undecided) > 0;

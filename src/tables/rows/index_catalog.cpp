@@ -191,7 +191,6 @@ void IndexCatalog::set_active(const Definition& bound) {
   auto former =
       static_cast<size_t>(std::ranges::count(indexes_, IndexOwner::former, &StoredIndex::owner));
   remove_if([&](const StoredIndex& index) {
-    if (bound.has_old_library) return true;  // its workers would not maintain the index
     if (index.owner != IndexOwner::former) return false;
     return former-- > kFormerIndexesMax || index.state != IndexState::ready ||
            std::ranges::count(bound.indexes, index.name, &TableIndex::name) > 0;

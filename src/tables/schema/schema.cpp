@@ -364,10 +364,6 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
   RCS_TRY(binder.bind_tables(&stored, &code->tables));
   RCS_TRY(resolve_indexes(code));
   RCS_ASSIGN(text, write_schema(stored, schema, transaction_bytes));
-  if (code->has_old_library && is_extended_schema(text))
-    return Status(RAFTCS_ERR_VERSION_MISMATCH,
-                  "the code loads the libraftcs of release 0.5, which cannot read a schema with a "
-                  "renamed table or a drop. Deploy it with the node's library");
   code->hazards = std::move(binder.hazards);
   for (std::string& warning : binder.warnings)
     if (std::ranges::count(code->warnings, warning) == 0)

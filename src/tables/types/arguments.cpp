@@ -213,25 +213,4 @@ std::string with_declaration(std::string_view call, std::string_view declaration
   return payload;
 }
 
-void resolve_argument_names(const Definition& definition, Call* call) {
-  const bool is_query = call->kind == Call::Kind::query;
-  if (!is_query && call->kind != Call::Kind::command) return;
-  In in(call->payload.view());
-  const size_t count = in.array();
-  const std::string_view name = in.text();
-  if (count == 0 || !take_names_mark(&in, count - 1)) return;
-  const Method* method =
-      definition.find(is_query ? Method::Kind::query : Method::Kind::command, name);
-  if (method == nullptr) return;
-  std::string payload;
-  Out out(&payload);
-  out.array(1 + method->arguments.size()).text(name);
-  const Status read =
-      arguments_by_name(method->arguments, &in, count - 1 - wire::kArgumentNamesElements, &out);
-  if (read.is_ok())
-    call->payload = Bytes::adopt(std::move(payload));
-  else
-    call->failure = Bytes::adopt("wrong arguments: " + read.text());
-}
-
 }  // namespace raftcs::tables

@@ -33,8 +33,4 @@ std::optional<SentCall> split_call(std::string_view payload);
 // The same call with the client's declaration of its method, by which read_arguments() adapts it.
 std::string with_declaration(std::string_view call, std::string_view declaration);
 
-// Rewrites a call with names for a worker of release 0.5, which takes arguments only by position.
-// The call fails if its arguments do not match.
-void resolve_argument_names(const Definition& definition, Call* call);
-
 }  // namespace raftcs::tables

@@ -57,7 +57,7 @@ uint64_t CallResult::bytes() const {
   return sum;
 }
 
-Bytes encode(const Batch& batch, uint32_t protocol) {
+Bytes encode(const Batch& batch) {
   size_t bytes = 4 * kItemHeadBytes;
   for (const Call& call : batch.calls) bytes += kItemHeadBytes + call.payload.size();
   ByteWriter out(bytes);
@@ -74,15 +74,12 @@ Bytes encode(const Batch& batch, uint32_t protocol) {
     out.varint(call.session.value);
     for (const Bytes* each : {&call.caller, &call.payload, &call.failure}) out.blob(*each);
     out.u64(call.fingerprint);
-    if (protocol == kWorkerProtocolUnmetered) continue;
     out.blob(call.user);
     out.u8(call.is_watched ? 1 : 0);
   }
-  if (protocol != kWorkerProtocolUnmetered) {
-    out.varint(batch.allowance.room_bytes);
-    out.varint(batch.allowance.reserved_bytes);
-    out.varint(batch.cluster_level);
-  }
+  out.varint(batch.allowance.room_bytes);
+  out.varint(batch.allowance.reserved_bytes);
+  out.varint(batch.cluster_level);
   return out.take_bytes();
 }
 
@@ -146,7 +143,7 @@ Bytes encode(const std::vector<CallResult>& results, uint32_t cluster_level) {
 }
 
 // The user's code may have overwritten the worker's memory, so nothing unchecked reaches the log.
-bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t protocol) {
+bool decode(const Bytes& message, std::vector<CallResult>* results) {
   ByteReader in(message);
   bool is_valid = true;
   read_each(in, results, [&] {
@@ -155,13 +152,11 @@ bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t pro
     read_each(in, &result.pushes, [&] {
       return rsm::Answers::Push{SessionNum(in.varint()), in.blob()};
     });
-    if (protocol != kWorkerProtocolUnmetered) {
-      result.growth_bytes = in.varint();
-      result.note = read_blob(in);
-      result.awaits_index = in.u8() != 0;
-      result.depends_on_caller = in.u8() != 0;
-      result.reads = read_blob(in);
-    }
+    result.growth_bytes = in.varint();
+    result.note = read_blob(in);
+    result.awaits_index = in.u8() != 0;
+    result.depends_on_caller = in.u8() != 0;
+    result.reads = read_blob(in);
     if (result.growth_bytes > kGrowthPerWrittenByteMax * result.writes.size()) is_valid = false;
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
     return result;
@@ -186,8 +181,6 @@ Bytes encode(const Hello& hello) {
 bool decode(const Bytes& message, Hello* hello) {
   ByteReader in(message);
   *hello = {in.u32(), in.text(), in.text(), in.text(), in.u32()};
-  // The node must not store a schema that this worker cannot read.
-  if (hello->protocol == kWorkerProtocolUnmetered) hello->definition.insert(0, "old_library\n");
   return !hello->is_supported() || in.at_end();
 }
 

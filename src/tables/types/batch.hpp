@@ -16,9 +16,6 @@ namespace raftcs::tables {
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
 // messages or of table_store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
-// The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth,
-// note, user, index or read set.
-constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
 // Small batches let the log work on one while the worker runs the next.
@@ -128,19 +125,16 @@ struct Hello {  // a worker's first message
   std::string version{}, definition{};
   uint32_t timeout_ms = 0;
 
-  bool is_supported() const {
-    return protocol >= kWorkerProtocolUnmetered && protocol <= kWorkerProtocol;
-  }
+  bool is_supported() const { return protocol == kWorkerProtocol; }
 };
 
-Bytes encode(const Batch& batch, uint32_t protocol = kWorkerProtocol);
+Bytes encode(const Batch& batch);
 // Of the first calls of a batch. Its `cluster_level` tells what the node can read.
 Bytes encode(const std::vector<CallResult>& results, uint32_t cluster_level = 0);
 Bytes encode(const Hello& hello);
 // Each returns false if the message is malformed.
 bool decode(const Bytes& message, Batch* batch);
-bool decode(const Bytes& message, std::vector<CallResult>* results,
-            uint32_t protocol = kWorkerProtocol);
+bool decode(const Bytes& message, std::vector<CallResult>* results);
 bool decode(const Bytes& message, Hello* hello);
 
 }  // namespace raftcs::tables

@@ -95,8 +95,6 @@ class LineParser {
       into->warnings.push_back(doc());
     else if (kind == "loads_files")
       into->loads_files = true;
-    else if (kind == "old_library")
-      into->has_old_library = true;
     else if (kind == "old_binding")
       into->has_old_binding = true;
     else if (kind == "schema_2" && detail_ == Detail::stored)

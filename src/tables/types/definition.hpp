@@ -56,8 +56,7 @@ struct Definition {
   std::vector<std::string> warnings{};
   std::vector<std::string> hazards{};  // set by bind(): how this code would misread stored rows
   bool loads_files = false;            // RAFTCS_TABLES_LOADS_FILES
-  bool has_old_library = false;        // its workers run the libraftcs of release 0.5
-  bool has_old_binding = false;        // of release 0.5, which does not report `loads_files`
+  bool has_old_binding = false;        // its struct is too short to report `loads_files`
   std::vector<TableIndex> indexes{};   // methods number them after the tables
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;

@@ -13,6 +13,29 @@ SOURCE = '''
             return VERSION
 '''
 TABLE = '        rows = raftcs.Table(int, int)\n'
+# It offers both kinds of service. As a table worker it only greets, in worker protocol 1.
+OLD_WORKER = b'''#!/usr/bin/env python3
+import socket, struct, sys
+import raftcs
+
+@raftcs.service('org.test.tables')
+class Tables:
+    rows = raftcs.Table(int, int)
+
+@raftcs.service('org.test.deterministic')
+class Deterministic:
+    @raftcs.command
+    def double(self, ctx: raftcs.Context, number: int) -> int:
+        return 2 * number
+
+if sys.argv[1].startswith('tables:'):
+    link = socket.socket(fileno=int(sys.argv[1].split(':')[1]))
+    link.recv(4096)
+    link.sendall(struct.pack('<II', 4, 1))
+    link.recv(1)  # until the node closes it
+else:
+    raftcs.serve(Tables, Deterministic)
+'''
 
 
 def source(name, version=1, more=''):
@@ -93,6 +116,16 @@ class NewPlugins(unittest.TestCase):
             self.assertIn('chmod o-w', cluster.servers[1].text())
             cluster.folder_of(1).chmod(0o755)
             support.wait_until(lambda: version() == '2\n', 'the new code')
+
+    def test_a_program_with_worker_protocol_1_serves_only_its_deterministic_service(self):
+        with TableCluster(1) as cluster:
+            cluster.found((1,))
+            cluster.install(1, 'old.run', OLD_WORKER)
+            cluster.must('service', 'create', 'plain', 'org.test.deterministic')
+            self.assertEqual(cluster.must('invoke', 'plain', 'double', 4).stdout, '8\n')
+            cluster.must('service', 'create', 'rows', 'org.test.tables')
+            support.wait_until(lambda: 'speaks worker protocol 1, and this node only 2' in
+                               str(cluster.fault(1, 'rows')), 'the refusal')
 
 
 if __name__ == '__main__':

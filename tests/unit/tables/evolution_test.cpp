@@ -147,7 +147,7 @@ TEST(Drop, ARowThatMovesLeavesDroppedValuesBehind) {
   EXPECT_EQ(rig.get("1"), V("{n:1,a:0,b:3}"));
 }
 
-TEST(Drop, NeedsTheCodeTheLevelAndANewLibrary) {
+TEST(Drop, NeedsTheCodeAndTheLevel) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));
   ASSERT_TRUE(rig.deploy({"u: int -> int"}));
@@ -160,10 +160,6 @@ TEST(Drop, NeedsTheCodeTheLevelAndANewLibrary) {
   constexpr uint32_t kLow = rsm::kLevelDeployments - 1;
   EXPECT_PRED2(has, refusal({}), "does not run the service's code");
   EXPECT_PRED2(has, refusal({.code = &rig.code, .cluster_level = kLow}), "raftcs level raise");
-  Hello hello{.protocol = kWorkerProtocolUnmetered, .definition = "table u: int -> int\n"};
-  ASSERT_TRUE(decode(encode(hello), &hello));
-  const Definition old = parse_definition(hello.definition).value();
-  EXPECT_PRED2(has, refusal({.code = &old}), "libraftcs of release 0.5");
   const Definition renamed = parse_definition("table v was u: int -> int").value();
   EXPECT_PRED2(has, deployment_writes(tree, renamed, {}, kLow).status().text(),
                "raftcs level raise");

@@ -118,22 +118,6 @@ TEST(Quota, FailingTimersStoreOnlyOneReason) {
   }
 }
 
-TEST(Quota, TheMeterSeesWritesThatAreNotAppliedYet) {
-  Rig rig;
-  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
-  GrowthMeter meter;
-  Batch batch;
-  for (const size_t bytes : {100u, 120u, 50u, 60u}) {
-    const CallResult reported = rig.propose([&](raftcs_txn_t* txn) { put_text(txn, 1, bytes); },
-                                            Call::Kind::command, V("[run]"));
-    std::vector<CallResult> results{{.writes = reported.writes}};
-    ++batch.first_number;
-    meter.measure(batch, rig.store->tree(), &results);
-    EXPECT_EQ(results[0].growth_bytes, reported.growth_bytes);
-    EXPECT_EQ(results[0].writes.view(), reported.writes.view());
-  }
-}
-
 TEST(Quota, TheLedgerCountsProposalsAndReservationsOfAllServices) {
   QuotaLedger ledger;
   ledger.set_quota(1000);

@@ -15,7 +15,13 @@
 #ifndef RAFTCS_SERVICE_HPP
 #define RAFTCS_SERVICE_HPP
 
+#ifndef MSGPACK_NO_BOOST
+#define MSGPACK_NO_BOOST
+#endif
+
+// Programs may use all of msgpack-cxx through this header.
+#include <msgpack.hpp>
+
 #include "raftcs_service_classes.hpp"
-#include "raftcs_values.hpp"
 
 #endif

@@ -129,8 +129,8 @@ struct raftcs_txn {
   const raftcs_packed_t* arguments;
   raftcs_packed_t argument_array; /* the same, as one array */
 
-  /* NOT_FOUND: there is no such row. `out_row` may be NULL. After release 0.5 the row stays valid
-   * until the method returns, or `get` has given out another 16 MiB or 100,000 rows. */
+  /* NOT_FOUND: there is no such row. `out_row` may be NULL. The row stays valid until the
+   * method returns, or `get` has given out another 16 MiB or 100,000 rows. */
   raftcs_status_t (*get)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
                          raftcs_packed_t* out_row);
   raftcs_status_t (*put)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
@@ -189,7 +189,7 @@ struct raftcs_txn {
    * equal arguments then share one run. */
   uint64_t ignores_caller;
 
-  /* The rest needs release 0.7: see RAFTCS_TXN_HAS_TASKS. */
+  /* RAFTCS_TXN_HAS_TASKS tells whether the next four fields exist. */
 
   uint64_t ignores_time; /* see raftcs_ignore_time */
   /* As `set_timer`, but the timer runs a task. `call` is the array [task, argument...], as a client
@@ -201,7 +201,7 @@ struct raftcs_txn {
   raftcs_status_t (*schedule_value)(raftcs_txn_t* txn, struct raftcs_value* task, const char* name,
                                     int32_t clock, int64_t ms);
   /* In "session_start", the session's capabilities, as a map of strings. It is empty if the session
-   * has ended by now. `data` is NULL in other methods, and on a node of an earlier release. */
+   * has ended by now. `data` is NULL in other methods. */
   raftcs_packed_t capabilities;
 
   const char* session_error;  /* needs release 0.10: see raftcs_session_error */
@@ -228,7 +228,7 @@ static inline void raftcs_rely_on_session(raftcs_txn_t* txn) {
   if (txn->struct_size > offsetof(raftcs_txn_t, relies_on_session)) txn->relies_on_session = 1;
 }
 
-/* False on release 0.5, whose raftcs_txn_t ends with `fail`. */
+/* False if the raftcs_txn_t ends with `fail`. */
 #define RAFTCS_TXN_HAS_ROWS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, note))
 
 typedef struct raftcs_table_method {
@@ -263,46 +263,6 @@ typedef struct raftcs_table_service {
    * them when it loads the code, and the harness and raftcs-plugin-check show them. */
   const char* warnings;
 } raftcs_table_service_t;
-
-/* Scalars for methods that must run on release 0.5. Unlike raftcs_value.h, they check nothing. */
-
-/* Requires: an integer that the library gave out, or nil, which gives 0. */
-static inline int64_t raftcs_unpack_int(raftcs_packed_t value) {
-  const uint8_t* bytes = (const uint8_t*)value.data;
-  uint64_t number = bytes[0] >= 0xd0 && bytes[value.len > 1] >= 0x80 ? UINT64_MAX : 0;
-  size_t i;
-  if (bytes[0] == 0xc0) return 0;
-  for (i = value.len > 1; i < value.len; ++i) number = number << 8 | bytes[i];
-  return (int64_t)number;
-}
-
-/* The characters of a string, or the bytes of a byte string, that the library gave out. Nil
- * gives no characters. */
-static inline const char* raftcs_unpack_text(raftcs_packed_t value, size_t* out_len) {
-  const uint8_t tag = *(const uint8_t*)value.data;
-  const size_t head = tag <= 0xc0 ? 1 : 1 + ((size_t)1 << (tag - (tag < 0xd9 ? 0xc4 : 0xd9)));
-  *out_len = value.len - head;
-  return (const char*)value.data + head;
-}
-
-/* `room` must have 9 bytes. */
-static inline raftcs_packed_t raftcs_pack_int(int64_t number, uint8_t* room) {
-  raftcs_packed_t value = {room, 9};
-  int i;
-  room[0] = 0xd3;
-  for (i = 0; i < 8; ++i) room[8 - i] = (uint8_t)((uint64_t)number >> (8 * i));
-  return value;
-}
-
-/* `room` must have len + 5 bytes. */
-static inline raftcs_packed_t raftcs_pack_text(const char* text, uint32_t len, uint8_t* room) {
-  raftcs_packed_t value = {room, (size_t)len + 5};
-  int i;
-  room[0] = 0xdb;
-  for (i = 0; i < 4; ++i) room[4 - i] = (uint8_t)(len >> (8 * i));
-  if (len != 0) memcpy(room + 5, text, len);
-  return value;
-}
 
 #ifdef __cplusplus
 }

@@ -114,6 +114,18 @@ inline void check(raftcs_status_t status, raftcs_error_t* const& error) {
   throw Error(status, text, static_cast<Outcome>(raftcs_status_outcome(status)));
 }
 
+// Refuses a library that is too old. A client, a server and a harness all begin with this check.
+inline void check_library_version() {
+  constexpr uint32_t kOldestMinor = 9;
+  const uint32_t major = raftcs_version() >> 24, minor = raftcs_version() >> 16 & 255;
+  if (major == RAFTCS_VERSION_MAJOR && minor >= kOldestMinor) return;
+  throw Error(RAFTCS_ERR_VERSION_MISMATCH,
+              "libraftcs has version " + std::to_string(major) + "." + std::to_string(minor) +
+                  "; this program needs " + std::to_string(RAFTCS_VERSION_MAJOR) + "." +
+                  std::to_string(kOldestMinor) + " or a later minor",
+              Outcome::kNotApplied);
+}
+
 template <auto destroy>
 struct Destroy {
   template <class Handle>
@@ -184,6 +196,7 @@ class Config {
  private:
   friend class TestCluster;
   explicit Config(std::nullptr_t) {
+    detail::check_library_version();
     raftcs_config_t* made = nullptr;
     detail::check(raftcs_config_create(&made));
     handle_.reset(made);

@@ -14,7 +14,8 @@
 
 #include "raftcs_harness.h"
 #include "raftcs_proxy.hpp"
-#include "raftcs_tables.hpp"
+#include "raftcs_service.hpp"
+#include "raftcs_table_service.hpp"
 
 namespace raftcs {
 
@@ -37,6 +38,7 @@ template <class T>
 class Harness {
  public:
   Harness() {
+    detail::check_library_version();
     raftcs_harness_t* made = nullptr;
     raftcs_error_t* error = nullptr;
     detail::check(raftcs_harness_open(&service_type<T>(), &made, &error), error);

@@ -1,5 +1,6 @@
 // tables.cpp: a table service that takes the puts and gets of raftcs-bench.
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 namespace {
 

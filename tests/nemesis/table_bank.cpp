@@ -1,7 +1,8 @@
 // table_bank.cpp: a table service for the nemesis, with the calls of bank.cpp and with lists.
 //
 // Each account and each element is a row, so a call reads and writes several rows.
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 namespace {
 

@@ -73,7 +73,8 @@ void work_on_jobs(raftcs_txn_t* txn, ChainWorld& world, bool may_write) {
 raftcs_status_t run_view(raftcs_txn_t* txn) {
   ChainWorld& world = *static_cast<ChainWorld*>(txn->context);
   world.call_ends_ns.back() += static_cast<DurationNs>(world.random.between(1, 8)) * kNsPerMs;
-  const auto what = static_cast<uint64_t>(raftcs_unpack_int(txn->arguments[0]));
+  tables::In argument({static_cast<const char*>(txn->arguments[0].data), txn->arguments[0].len});
+  const auto what = static_cast<uint64_t>(argument->read_int("", INT64_MIN, INT64_MAX));
   txn->ignores_caller = what == kViewOfSession ? 0 : 1;
   uint64_t found = 0;
   if (what == kViewOfFirstJob) {

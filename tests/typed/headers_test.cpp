@@ -3,7 +3,7 @@
 #include <random>
 
 #include "raftcs_key_map.hpp"
-#include "raftcs_values.hpp"
+#include "raftcs_service.hpp"
 
 namespace {
 

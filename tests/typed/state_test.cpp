@@ -2,7 +2,7 @@
 #include <functional>
 #include <iostream>
 
-#include "raftcs_values.hpp"
+#include "raftcs_service.hpp"
 
 namespace {
 

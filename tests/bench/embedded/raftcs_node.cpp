@@ -6,7 +6,8 @@
 #include <iostream>
 #include <mutex>
 #include <raftcs_proxy.hpp>
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 #include <sstream>
 #include <thread>
 

@@ -1,6 +1,7 @@
 // The benchmark's service as a C++ plugin. shop.py, shop.sql and shop.lua do the same work.
 #include <ctime>
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 using Int = int64_t;
 using Ints = std::vector<Int>;

@@ -3,6 +3,7 @@
 
 #include <cmath>
 
+#include "packed_int.h"
 #include "rig.hpp"
 
 namespace rig::values {
@@ -161,10 +162,6 @@ TEST_F(Values, AfterAnErrorNothingRunsAndARefusalDoesNotHideIt) {
 TEST_F(Values, AnOmittedOptionalIsNotANumber) {
   EXPECT_TRUE(has(service_.run("maybe",
                                [](Txn txn) {
-                                 EXPECT_EQ(raftcs_unpack_int(txn->arguments[0]), 0);
-                                 size_t len = 1;
-                                 raftcs_unpack_text(txn->arguments[0], &len);
-                                 EXPECT_EQ(len, 0u);
                                  EXPECT_EQ(raftcs_exists(raftcs_arguments(txn), "n"), 0);
                                  raftcs_get_int(raftcs_arguments(txn), "n");
                                }),
@@ -212,8 +209,8 @@ TEST_F(Values, ARowOfTheMessagePackInterfaceSurvivesTheNextGet) {
     raftcs_packed_t one{}, two{};
     txn->get(txn, 1, "\x01", 1, &one);
     txn->get(txn, 1, "\x02", 1, &two);
-    EXPECT_EQ(raftcs_unpack_int(one), 1);
-    EXPECT_EQ(raftcs_unpack_int(two), 2);
+    EXPECT_EQ(unpack_int(one), 1);
+    EXPECT_EQ(unpack_int(two), 2);
   }),
             "");
 }

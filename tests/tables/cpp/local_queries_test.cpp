@@ -9,7 +9,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <raftcs_proxy.hpp>
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 #include <raftcs_test_cluster.hpp>
 #include <thread>
 

@@ -3,7 +3,8 @@
 
 #include <filesystem>
 #include <raftcs_proxy.hpp>
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 #include "row_support.hpp"
 

@@ -1,7 +1,8 @@
 // values.hpp: the service of test_values.py in C++.
 #pragma once
 
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 // Programs for release 0.5 may use msgpack-cxx through that header.
 static_assert(sizeof(msgpack::sbuffer) > 0);

@@ -2,6 +2,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "../c/packed_int.h"
 #include "raftcs_tables.h"
 
 #define SAMPLE                                                                            \
@@ -20,7 +21,7 @@ enum { kSamples, kAccounts, kCounts };
 
 static raftcs_status_t reply_int(raftcs_txn_t* txn, int64_t number) {
   uint8_t room[9];
-  const raftcs_packed_t value = raftcs_pack_int(number, room);
+  const raftcs_packed_t value = pack_int(number, room);
   return txn->reply(txn, value.data, value.len);
 }
 
@@ -62,7 +63,7 @@ static raftcs_status_t luck(raftcs_txn_t* txn) {
 static raftcs_status_t visit(raftcs_txn_t* txn) {
   static int64_t visits;
   uint8_t room[9];
-  const raftcs_packed_t row = raftcs_pack_int(++visits, room);
+  const raftcs_packed_t row = pack_int(++visits, room);
   return txn->put(txn, kCounts, "\x92\xa1v\x01", 4, row.data, row.len);
 }
 #endif

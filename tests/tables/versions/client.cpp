@@ -1,7 +1,8 @@
 // client.cpp: the clients of test_versions.py in C++. Their methods are only declared.
 #include <iostream>
 #include <raftcs_proxy.hpp>
-#include <raftcs_tables.hpp>
+#include <raftcs_service.hpp>
+#include <raftcs_table_service.hpp>
 
 struct OlderItem {
   std::optional<std::string> owner;

@@ -145,7 +145,8 @@ TEST(Runtime, ArgumentsAreCheckedAndCompletedBeforeTheMethodRuns) {
   std::string seen;
   const auto body = [&](raftcs_txn_t* txn) {
     seen.assign(static_cast<const char*>(txn->argument_array.data), txn->argument_array.len);
-    EXPECT_EQ(raftcs_unpack_int(txn->arguments[1]), -200);
+    const raftcs_packed_t second = txn->arguments[1];
+    EXPECT_EQ(std::string(static_cast<const char*>(second.data), second.len), V("-200"));
   };
   rig.call(body, "[f,1]");
   EXPECT_EQ(seen, V("[1,-200,2]"));

@@ -190,10 +190,9 @@ class Context {
   // so that other services need not compile it.
   template <class Map = std::map<std::string, std::string>>
   Map capabilities() const {
-    if (txn_ == nullptr || !RAFTCS_TXN_HAS_TASKS(txn_) || txn_->capabilities.data == nullptr)
+    if (txn_ == nullptr || txn_->capabilities.data == nullptr)
       throw std::logic_error(
-          "only on_session_start of a table service has capabilities, on release 0.7 or later; "
-          "store them in a table there");
+          "only on_session_start of a table service has capabilities; store them in a table there");
     const raftcs_packed_t packed = txn_->capabilities;
     detail::typed::Deferred<msgpack::zone, Map> zone;
     detail::typed::Deferred<detail::typed::Decoder<detail::typed::Use::call>, Map> decoder;
@@ -373,8 +372,6 @@ void Context::schedule_call(std::string_view name, detail::typed::DelayOrTime wh
                 "only a task can be scheduled: list the function as a raftcs::TaskMethod in "
                 "kMethods of the class that declares it");
   if (txn_ == nullptr) throw std::logic_error("only a table service has tasks; use after()");
-  if (!RAFTCS_TXN_HAS_TASKS(txn_))
-    throw std::runtime_error("tasks need libraftcs 0.7 or later; upgrade the library");
   // Reading kMethods at run time would make it a symbol which plugins share.
   constexpr std::string_view kName = std::get<TaskMethod<kTask>>(Class::kMethods).name();
   detail::typed::Encoder<detail::typed::Use::call> call;

@@ -97,8 +97,8 @@ struct ArgumentSlot {
     }
     return fail(reason);
   };
-  if (!RAFTCS_TXN_HAS_ROWS(txn))
-    return fail("this service needs a libraftcs after release 0.5; upgrade the library");
+  if (!RAFTCS_TXN_HAS_TASKS(txn))  // a plugin links no library whose version it could ask for
+    return fail("this service needs libraftcs 0.9 or later; upgrade the library");
   try {
     TableCall call(txn);
     method(call);

@@ -3,37 +3,15 @@
 package raftcs
 
 /*
-#cgo LDFLAGS: -ldl
-#define _GNU_SOURCE
-#include <dlfcn.h>
 #include <raftcs_watch.h>
-
-// Linking these functions would keep clients from starting with the library of release 0.5.
-static __typeof__(raftcs_client_watch) *client_watch;
-static __typeof__(raftcs_client_watch_next) *client_watch_next;
-static __typeof__(raftcs_client_unwatch) *client_unwatch;
-
-static int load_watches(void) {
-	client_watch = dlsym(RTLD_DEFAULT, "raftcs_client_watch");
-	client_watch_next = dlsym(RTLD_DEFAULT, "raftcs_client_watch_next");
-	client_unwatch = dlsym(RTLD_DEFAULT, "raftcs_client_unwatch");
-	return client_watch && client_watch_next && client_unwatch;
-}
 
 // The service and any declaration end with a NUL.
 static raftcs_status_t watch(raftcs_client_t *client, _GoString_ service, _GoString_ query,
                              raftcs_call_options_t options, _GoString_ declaration, uint64_t *out) {
 	options.struct_size = sizeof options;
 	options.declaration = _GoStringLen(declaration) ? _GoStringPtr(declaration) : NULL;
-	return client_watch(
+	return raftcs_client_watch(
 		client, _GoStringPtr(service), _GoStringPtr(query), _GoStringLen(query), &options, out);
-}
-static raftcs_status_t watch_next(raftcs_client_t *client, uint64_t number, uint64_t tag,
-                                  int64_t timeout_ms, uint64_t *out_op_id) {
-	return client_watch_next(client, number, tag, timeout_ms, out_op_id);
-}
-static raftcs_status_t unwatch(raftcs_client_t *client, uint64_t number) {
-	return client_unwatch(client, number);
 }
 */
 import "C"
@@ -49,8 +27,6 @@ import (
 
 // Other watches may occupy a client for ever, so a watch reports Busy after this time.
 const watchRoomWait = time.Second
-
-var hasWatches = C.load_watches() != 0
 
 // LiveQueryOptions configure Client.WatchQuery.
 type LiveQueryOptions struct {
@@ -76,10 +52,6 @@ type LiveQuery struct {
 // first result. It sends nothing before Next.
 func (c *Client) WatchQuery(ctx context.Context, service string, query []byte,
 	options LiveQueryOptions) (*LiveQuery, error) {
-	if !hasWatches {
-		return nil, refusal(C.RAFTCS_ERR_UNSUPPORTED,
-			"cannot watch a query with the libraftcs of release 0.5: upgrade the library")
-	}
 	if strings.ContainsRune(service, 0) {
 		return nil, refusal(C.RAFTCS_ERR_INVALID_ARGUMENT, "the service's name contains a NUL byte")
 	}
@@ -148,7 +120,7 @@ func (q *LiveQuery) step(ctx context.Context) result {
 	tag := c.expect(ended)
 	var opID C.uint64_t
 	if err := c.whileOpen(func() C.raftcs_status_t {
-		return C.watch_next(c.handle, q.number, C.uint64_t(tag), timeoutMs, &opID)
+		return C.raftcs_client_watch_next(c.handle, q.number, C.uint64_t(tag), timeoutMs, &opID)
 	}); err != nil {
 		c.take(tag)
 		return result{err: err}
@@ -189,5 +161,7 @@ func (q *LiveQuery) takeRoom(ctx context.Context) error {
 // Close ends the watch, also while another goroutine waits for it. It is idempotent.
 func (q *LiveQuery) Close() {
 	q.end()
-	_ = q.client.whileOpen(func() C.raftcs_status_t { return C.unwatch(q.client.handle, q.number) })
+	_ = q.client.whileOpen(func() C.raftcs_status_t {
+		return C.raftcs_client_unwatch(q.client.handle, q.number)
+	})
 }

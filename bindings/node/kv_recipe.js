@@ -9,7 +9,6 @@ const STEP = Object.freeze({ COMMAND: 1, QUERY: 2, WAIT: 3, READY: 4, PUT: 5, DE
 const PREFIX = 1;
 const FROM_VERSION = 2;
 const ELECTION = 1;
-const UNSUPPORTED = -6;
 const CLOSED = -205;
 const SESSION_EXPIRED = -302;
 const APPLY_REJECTED = -503;
@@ -18,8 +17,7 @@ const isExpired = (error) => error instanceof RaftcsError && error.status === SE
 
 function checked(result) {
   if (typeof result !== 'number' || result === 0) return result;
-  const text = result === UNSUPPORTED ? 'watchers and locks need a newer libraftcs' : '';
-  throw new RaftcsError(result, text);
+  throw new RaftcsError(result, '');
 }
 
 /** One watcher or lock attempt. `refuse` throws the error for a reply that is a refusal. */

@@ -146,9 +146,6 @@ const connect = ({ address, all, version }) =>
 /** Runs this program as the plugin NAME.run, from the event loop. The node ends the process. */
 function startServing(...classes) {
   if (hasStarted) throw new Error('startServing() was called twice. Pass all classes to one call');
-  if (!tables.canStep()) {
-    throw new Error('startServing() needs raftcs 0.7 or later. Upgrade the node');
-  }
   const plugin = preparePlugin(classes);
   hasStarted = true;
   if (serveTables(plugin)) return;

@@ -237,8 +237,7 @@ class TableContext {
     this.#call.checkRunning();
     const packed = txn.capabilities();
     if (packed) return read(['map', 'str', 'str'], parse(packed));
-    throw new Error('only onSessionStart has capabilities, with raftcs 0.7 or later. ' +
-      'Store them in a table there');
+    throw new Error('only onSessionStart has capabilities. Store them in a table there');
   }
 
   set capabilities(value) {

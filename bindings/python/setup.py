@@ -13,7 +13,7 @@ IS_EDITABLE = bool({'editable_wheel', 'develop'} & set(sys.argv))
 
 class BuildExtension(build_ext):
     def get_ext_filename(self, fullname: str) -> str:
-        """The build.py of projects made by 0.6 and 0.7 refuses a package with a file *.so."""
+        """A project's build.py names this file, and may refuse a package with a file *.so."""
         return os.path.join(*fullname.split('.')) + '.abi3.so.0'
 
 

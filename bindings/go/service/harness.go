@@ -3,54 +3,26 @@
 package service
 
 /*
-#cgo LDFLAGS: -ldl
-#define _GNU_SOURCE
-#include <dlfcn.h>
 #include <raftcs_harness.h>
-
-// Linking this function would keep clients from starting with the library of release 0.5.
-static int next_message(raftcs_harness_t *harness, uint32_t *is_failure, const char **text,
-                        size_t *len) {
-	__typeof__(raftcs_harness_next_message) *next = dlsym(RTLD_DEFAULT, "raftcs_harness_next_message");
-	return next != NULL && next(harness, is_failure, text, len) == RAFTCS_OK;
-}
-
-// Release 0.5 lacks these functions too.
-static raftcs_status_t use_user(raftcs_harness_t *harness, const char *user, raftcs_error_t **error) {
-	__typeof__(raftcs_harness_use_user) *use = dlsym(RTLD_DEFAULT, "raftcs_harness_use_user");
-	return use != NULL ? use(harness, user, error) : RAFTCS_ERR_UNSUPPORTED;
-}
 
 static raftcs_status_t watch_next(raftcs_harness_t *harness, uint64_t *state, _GoString_ call,
                                   int32_t *code, const void **reply, size_t *len,
                                   raftcs_error_t **error) {
-	__typeof__(raftcs_harness_watch_next) *next = dlsym(RTLD_DEFAULT, "raftcs_harness_watch_next");
-	if (next == NULL) return RAFTCS_ERR_UNSUPPORTED;
-	return next(harness, state, _GoStringPtr(call), _GoStringLen(call), code, reply, len, error);
-}
-
-// Release 0.6 lacks the rest. Its harness starts at the system's time, and adapts no call.
-static raftcs_status_t set_time(raftcs_harness_t *harness, int64_t ms, raftcs_error_t **error) {
-	__typeof__(raftcs_harness_set_time) *set = dlsym(RTLD_DEFAULT, "raftcs_harness_set_time");
-	return set != NULL ? set(harness, ms, error) : RAFTCS_OK;
+	return raftcs_harness_watch_next(
+		harness, state, _GoStringPtr(call), _GoStringLen(call), code, reply, len, error);
 }
 
 static raftcs_status_t use_capabilities(raftcs_harness_t *harness, const char *capabilities,
                                         raftcs_error_t **error) {
 	if (capabilities == NULL) return RAFTCS_ERR_INVALID_ARGUMENT; // see cString
-	__typeof__(raftcs_harness_use_capabilities) *use =
-		dlsym(RTLD_DEFAULT, "raftcs_harness_use_capabilities");
-	return use != NULL ? use(harness, capabilities, error) : RAFTCS_ERR_UNSUPPORTED;
+	return raftcs_harness_use_capabilities(harness, capabilities, error);
 }
 
 // The declaration is empty, or ends with a NUL.
 static raftcs_status_t set_options(raftcs_harness_t *harness, _GoString_ declaration,
                                    uint32_t repeats) {
-	__typeof__(raftcs_harness_set_call_options) *set =
-		dlsym(RTLD_DEFAULT, "raftcs_harness_set_call_options");
-	if (set == NULL) return repeats ? RAFTCS_ERR_UNSUPPORTED : RAFTCS_OK;
-	return set(harness, _GoStringLen(declaration) ? _GoStringPtr(declaration) : NULL,
-	           repeats ? RAFTCS_CALL_REPEAT : 0);
+	const char *text = _GoStringLen(declaration) ? _GoStringPtr(declaration) : NULL;
+	return raftcs_harness_set_call_options(harness, text, repeats ? RAFTCS_CALL_REPEAT : 0);
 }
 */
 import "C"
@@ -80,7 +52,7 @@ func NewHarness(s *TableService) (*Harness, error) {
 		return nil, err
 	}
 	if err := h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
-		return C.set_time(h.handle, C.int64_t(time.Now().UnixMilli()), failure)
+		return C.raftcs_harness_set_time(h.handle, C.int64_t(time.Now().UnixMilli()), failure)
 	}); err != nil {
 		h.Close()
 		return nil, err
@@ -91,11 +63,8 @@ func NewHarness(s *TableService) (*Harness, error) {
 // Deploy replaces the code, and keeps the tables and timers. If the new code does not fit the
 // tables, the error has the status VersionMismatch and the old code stays.
 func (h *Harness) Deploy(s *TableService) error {
-	unused, err := newOffer(s)
-	if err != nil {
-		return err
-	}
-	err = check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+	unused := newOffer(s)
+	err := check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
 		if h.handle != nil {
 			return C.raftcs_harness_deploy(h.handle, unused.native, failure)
 		}
@@ -140,7 +109,7 @@ func (h *Harness) logMessages() {
 	var isFailure C.uint32_t
 	var text *C.char
 	var size C.size_t
-	for C.next_message(h.handle, &isFailure, &text, &size) != 0 {
+	for C.raftcs_harness_next_message(h.handle, &isFailure, &text, &size) == C.RAFTCS_OK {
 		prefix := "raftcs: warning: "
 		if isFailure != 0 {
 			prefix = "raftcs: "
@@ -210,7 +179,7 @@ func (h *Harness) UseSession(session uint64, caller string) error {
 // UseUser sets the user, as a gateway does, until the next UseSession.
 func (h *Harness) UseUser(user string) error {
 	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
-		return C.use_user(h.handle, cString(user), failure)
+		return C.raftcs_harness_use_user(h.handle, cString(user), failure)
 	})
 }
 

@@ -49,10 +49,7 @@ type Server struct {
 
 // Start opens the data directory and starts the node. It does not wait for a leader.
 func Start(config Config) (*Server, error) {
-	tables, others, err := splitTypes(config.Types)
-	if err != nil {
-		return nil, err
-	}
+	tables, others := splitTypes(config.Types)
 	var hello []byte
 	if len(others) > 0 {
 		hello = helloOf(others)
@@ -62,6 +59,7 @@ func Start(config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{}
+	var err error
 	s.clientSettings, err = withConfig(config.Settings,
 		func(settings *C.raftcs_config_t, failure **C.raftcs_error_t) C.raftcs_status_t {
 			if bad := C.raftcs_server_create(settings, queue, 0, &s.handle, failure); bad != 0 {

@@ -4,7 +4,6 @@ package service
 
 /*
 #include <raftcs.h>
-#include <raftcs_harness.h>
 #include <raftcs_tables.h>
 #include <stdlib.h>
 
@@ -18,23 +17,6 @@ typedef struct {
 
 static const void *extension(void *service, const char *name) {
 	return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? service : NULL;
-}
-
-static const void *note_context(void *is_passed, const char *name) {
-	if (is_passed != NULL) *(int *)is_passed = 1;
-	return NULL;
-}
-
-// Release 0.5 ignores tables_context. Unlike dlsym, this probe also works with a static library.
-static int library_passes_context(void) {
-	int is_passed = 0;
-	const raftcs_sm_type_t probe = {
-		.struct_size = sizeof probe, .flags = RAFTCS_SM_TABLES, .id = "org.raftcs.probe",
-		.apply_version_min = 1, .apply_version_max = 1, .extension = note_context,
-		.tables_context = &is_passed};
-	raftcs_harness_t *harness = NULL;
-	raftcs_harness_open(&probe, &harness, NULL); // fails, because the type has no service
-	return is_passed;
 }
 
 static __thread raftcs_txn_t *running;
@@ -131,7 +113,6 @@ static void txn_note(raftcs_txn_t *t, _GoString_ text) { t->note(t, BYTES(text))
 import "C"
 
 import (
-	"errors"
 	"log"
 	"math"
 	"os"
@@ -162,13 +143,7 @@ type offer struct {
 
 var offersMutex sync.Mutex
 
-var errOldLibrary = errors.New("raftcs: this program's table services need a libraftcs after " +
-	"release 0.5: upgrade raftcs, or build the program with the Go binding of 0.5")
-
-func newOffer(s *TableService) (*offer, error) {
-	if C.library_passes_context() == 0 {
-		return nil, errOldLibrary
-	}
+func newOffer(s *TableService) *offer {
 	o := &offer{service: s, methods: s.methodsAndHooks()}
 	o.handle = cgo.NewHandle(o)
 	tables := allocate[*C.char](o, len(s.tables)+len(s.indexes)+1)
@@ -187,7 +162,7 @@ func newOffer(s *TableService) (*offer, error) {
 	tableType.offer = C.uintptr_t(o.handle)
 	o.native = C.init_type(tableType, o.text(s.ID), o.text(s.Doc), C.uint32_t(timeoutMs),
 		&tables[0], &methods[0], o.text(s.warnings))
-	return o, nil
+	return o
 }
 
 func (o *offer) zeroed(size uintptr) unsafe.Pointer {
@@ -213,7 +188,7 @@ func (o *offer) release() {
 }
 
 // splitTypes never releases its offers, because an abandoned method may outlive its node.
-func splitTypes(types []AnyType) (tables []*C.raftcs_sm_type_t, others []AnyType, err error) {
+func splitTypes(types []AnyType) (tables []*C.raftcs_sm_type_t, others []AnyType) {
 	offersMutex.Lock()
 	defer offersMutex.Unlock()
 	for _, each := range types {
@@ -223,24 +198,20 @@ func splitTypes(types []AnyType) (tables []*C.raftcs_sm_type_t, others []AnyType
 			continue
 		}
 		if s.offered == nil {
-			if s.offered, err = newOffer(s); err != nil {
-				return nil, nil, err
-			}
+			s.offered = newOffer(s)
 		}
 		tables = append(tables, s.offered.native)
 	}
-	return tables, others, nil
+	return tables, others
 }
 
 // serveTables returns Unsupported unless the node has started this program as a worker.
 func serveTables(address string, types []AnyType) error {
-	tables, _, err := splitTypes(types)
-	if err == nil {
-		err = check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
-			return C.raftcs_tables_serve(cString(address), &append(tables, nil)[0],
-				C.size_t(len(tables)), cString(codeVersion()), failure)
-		})
-	}
+	tables, _ := splitTypes(types)
+	err := check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_tables_serve(cString(address), &append(tables, nil)[0],
+			C.size_t(len(tables)), cString(codeVersion()), failure)
+	})
 	if err == nil {
 		os.Exit(0) // the node has closed the link
 	}

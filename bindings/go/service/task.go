@@ -8,14 +8,9 @@ package service
 // An empty Go string may have a null pointer, which would mean no name.
 static raftcs_status_t txn_schedule(raftcs_txn_t *t, uint32_t is_named, _GoString_ name,
                                     int32_t clock, int64_t ms, _GoString_ call) {
-	if (!RAFTCS_TXN_HAS_TASKS(t)) return RAFTCS_ERR_UNSUPPORTED;
 	const char *text = _GoStringLen(name) ? _GoStringPtr(name) : "";
 	return t->schedule(t, is_named ? text : NULL, _GoStringLen(name), clock, ms,
 	                   _GoStringPtr(call), _GoStringLen(call));
-}
-
-static raftcs_packed_t txn_capabilities(raftcs_txn_t *t) {
-	return RAFTCS_TXN_HAS_TASKS(t) ? t->capabilities : (raftcs_packed_t){0};
 }
 */
 import "C"
@@ -85,10 +80,9 @@ func (t Task[A]) schedule(tx *Tx, clock C.int32_t, ms int64, args A) {
 // Capabilities returns the setting client.capabilities of the session that starts. It is empty if
 // the session has already ended. Outside OnSessionStart, it fails the call.
 func (tx *Tx) Capabilities() (all map[string]string) {
-	packed := C.txn_capabilities(tx.check())
+	packed := tx.check().capabilities
 	if packed.data == nil {
-		tx.abort(errors.New("only OnSessionStart has capabilities, with raftcs 0.7 or later. " +
-			"Store them in a table there"))
+		tx.abort(errors.New("only OnSessionStart has capabilities. Store them in a table there"))
 	}
 	must(values.DecodeTyped(parse(bytesOf(packed)), reflect.ValueOf(&all).Elem()))
 	return all

@@ -13,54 +13,104 @@
 
 #include "raftcs.h"
 #include "raftcs_harness.h"
+#include "raftcs_kv_recipes.h"
 #include "raftcs_sql.h"
+#include "raftcs_watch.h"
 
-#define FUNCTIONS(X)                \
-  X(raftcs_version)                 \
-  X(raftcs_status_name)             \
-  X(raftcs_status_text)             \
-  X(raftcs_status_is_retriable)     \
-  X(raftcs_error_text)              \
-  X(raftcs_error_destroy)           \
-  X(raftcs_config_create)           \
-  X(raftcs_config_set)              \
-  X(raftcs_config_get)              \
-  X(raftcs_config_destroy)          \
-  X(raftcs_queue_create)            \
-  X(raftcs_queue_interrupt)         \
-  X(raftcs_queue_destroy)           \
-  X(raftcs_queue_next_batch)        \
-  X(raftcs_event_info)              \
-  X(raftcs_event_destroy)           \
-  X(raftcs_client_create)           \
-  X(raftcs_client_open)             \
-  X(raftcs_client_resume)           \
-  X(raftcs_client_wait_connected)   \
-  X(raftcs_client_submit)           \
-  X(raftcs_client_query)            \
-  X(raftcs_client_query_wait)       \
-  X(raftcs_client_admin)            \
-  X(raftcs_client_cancel)           \
-  X(raftcs_client_ack)              \
-  X(raftcs_client_set_current_push) \
-  X(raftcs_client_hold_push)        \
-  X(raftcs_client_info)             \
-  X(raftcs_client_export_session)   \
-  X(raftcs_client_close)            \
-  X(raftcs_client_destroy)          \
-  X(raftcs_sql_protocol_create)     \
-  X(raftcs_sql_protocol_destroy)    \
-  X(raftcs_sql_protocol_run_with)   \
-  X(raftcs_sql_protocol_more)       \
-  X(raftcs_sql_protocol_answer)     \
-  X(raftcs_sql_protocol_saw)        \
-  X(raftcs_sql_follower_create)     \
-  X(raftcs_sql_follower_destroy)    \
-  X(raftcs_sql_follower_next)       \
-  X(raftcs_sql_follower_answer)     \
-  X(raftcs_sql_follower_heard)      \
-  X(raftcs_sql_follower_lost)       \
-  X(raftcs_sql_first_statement)
+// Library.java checks the version before any other call. Release 0.9 lacks the last two functions,
+// which only a client needs.
+#define FUNCTIONS(X)                 \
+  X(raftcs_version)                  \
+  X(raftcs_status_name)              \
+  X(raftcs_status_text)              \
+  X(raftcs_status_is_retriable)      \
+  X(raftcs_error_text)               \
+  X(raftcs_error_destroy)            \
+  X(raftcs_config_create)            \
+  X(raftcs_config_set)               \
+  X(raftcs_config_get)               \
+  X(raftcs_config_destroy)           \
+  X(raftcs_queue_create)             \
+  X(raftcs_queue_interrupt)          \
+  X(raftcs_queue_destroy)            \
+  X(raftcs_queue_next_batch)         \
+  X(raftcs_event_info)               \
+  X(raftcs_event_destroy)            \
+  X(raftcs_client_create)            \
+  X(raftcs_client_open)              \
+  X(raftcs_client_resume)            \
+  X(raftcs_client_wait_connected)    \
+  X(raftcs_client_submit)            \
+  X(raftcs_client_query)             \
+  X(raftcs_client_query_wait)        \
+  X(raftcs_client_admin)             \
+  X(raftcs_client_cancel)            \
+  X(raftcs_client_ack)               \
+  X(raftcs_client_info)              \
+  X(raftcs_client_export_session)    \
+  X(raftcs_client_close)             \
+  X(raftcs_client_destroy)           \
+  X(raftcs_sql_protocol_create)      \
+  X(raftcs_sql_protocol_destroy)     \
+  X(raftcs_sql_protocol_run_with)    \
+  X(raftcs_sql_protocol_more)        \
+  X(raftcs_sql_protocol_answer)      \
+  X(raftcs_sql_protocol_saw)         \
+  X(raftcs_sql_follower_create)      \
+  X(raftcs_sql_follower_destroy)     \
+  X(raftcs_sql_follower_next)        \
+  X(raftcs_sql_follower_answer)      \
+  X(raftcs_sql_follower_heard)       \
+  X(raftcs_sql_follower_lost)        \
+  X(raftcs_sql_first_statement)      \
+  X(raftcs_kv_watcher_create)        \
+  X(raftcs_kv_lock_create)           \
+  X(raftcs_kv_recipe_destroy)        \
+  X(raftcs_kv_recipe_next)           \
+  X(raftcs_kv_recipe_answer)         \
+  X(raftcs_kv_recipe_heard)          \
+  X(raftcs_kv_recipe_lost)           \
+  X(raftcs_setting_at)               \
+  X(raftcs_status_outcome)           \
+  X(raftcs_server_create)            \
+  X(raftcs_server_register_program)  \
+  X(raftcs_server_start)             \
+  X(raftcs_server_configure_client)  \
+  X(raftcs_server_watch_leadership)  \
+  X(raftcs_server_admin_wait)        \
+  X(raftcs_server_join)              \
+  X(raftcs_server_reload)            \
+  X(raftcs_server_register_sm_with)  \
+  X(raftcs_tables_serve)             \
+  X(raftcs_harness_open)             \
+  X(raftcs_harness_close)            \
+  X(raftcs_harness_deploy)           \
+  X(raftcs_harness_use_session)      \
+  X(raftcs_harness_end_session)      \
+  X(raftcs_harness_call)             \
+  X(raftcs_harness_advance)          \
+  X(raftcs_harness_next_push)        \
+  X(raftcs_server_stop)              \
+  X(raftcs_server_destroy)           \
+  X(raftcs_program_accept)           \
+  X(raftcs_program_destroy)          \
+  X(raftcs_channel_connect)          \
+  X(raftcs_channel_receive)          \
+  X(raftcs_channel_send)             \
+  X(raftcs_channel_destroy)          \
+  X(raftcs_test_cluster_create)      \
+  X(raftcs_test_cluster_configure)   \
+  X(raftcs_test_cluster_destroy)     \
+  X(raftcs_harness_next_message)     \
+  X(raftcs_harness_use_user)         \
+  X(raftcs_harness_use_capabilities) \
+  X(raftcs_client_watch)             \
+  X(raftcs_client_watch_next)        \
+  X(raftcs_client_unwatch)           \
+  X(raftcs_harness_watch_next)       \
+  X(raftcs_harness_set_call_options) \
+  X(raftcs_client_set_current_push)  \
+  X(raftcs_client_hold_push)
 
 static struct {
 #define X(name) __typeof__(&name) name;
@@ -125,27 +175,18 @@ static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, 
 
 // ---- the library
 
-static void load_recipes(void* library);
-static void load_server(void* library);
-static void load_watches(void* library);
-
 // Returns the library's version, or -1 with the reason in `why` if it cannot be loaded.
 NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   bytes_t name = open_bytes(env, path);
   void* library = dlopen(text_of(&name), RTLD_NOW | RTLD_LOCAL);
   close_bytes(env, &name);
-  const char* reason = library == NULL ? dlerror() : NULL;
-#define X(function)                                                 \
-  if (reason == NULL) {                                             \
-    *(void**)&api.function = dlsym(library, #function);             \
-    if (api.function == NULL) reason = "missing symbol " #function; \
-  }
-  FUNCTIONS(X)
+  if (library != NULL) {
+#define X(function) *(void**)&api.function = dlsym(library, #function);
+    FUNCTIONS(X)
 #undef X
-  if (reason == NULL) load_recipes(library);
-  if (reason == NULL) load_server(library);
-  if (reason == NULL) load_watches(library);
-  if (reason == NULL) return api.raftcs_version();
+    if (api.raftcs_version != NULL) return api.raftcs_version();
+  }
+  const char* reason = library == NULL ? dlerror() : "it is not libraftcs";
   put_bytes(env, why, 0, reason, strlen(reason));
   if (library != NULL) dlclose(library);
   return -1;
@@ -164,6 +205,7 @@ NATIVE(jboolean, isRetriable, jint status) { return api.raftcs_status_is_retriab
 // ---- client lifecycle
 
 NATIVE(jlong, createQueue) {
+  if (api.raftcs_client_set_current_push == NULL) return RAFTCS_ERR_UNSUPPORTED;
   const raftcs_queue_options_t options = {
       .struct_size = sizeof options,
       .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES};

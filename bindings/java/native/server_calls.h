@@ -2,62 +2,6 @@
 //
 // A function that fails throws the exception that ServerNative.fail makes.
 
-// An older library lacks them, and still serves clients.
-#define SERVER_FUNCTIONS(X)         \
-  X(raftcs_setting_at)              \
-  X(raftcs_status_outcome)          \
-  X(raftcs_server_create)           \
-  X(raftcs_server_register_program) \
-  X(raftcs_server_start)            \
-  X(raftcs_server_configure_client) \
-  X(raftcs_server_watch_leadership) \
-  X(raftcs_server_admin_wait)       \
-  X(raftcs_server_join)             \
-  X(raftcs_server_reload)           \
-  X(raftcs_server_register_sm_with) \
-  X(raftcs_tables_serve)            \
-  X(raftcs_harness_open)            \
-  X(raftcs_harness_close)           \
-  X(raftcs_harness_deploy)          \
-  X(raftcs_harness_use_session)     \
-  X(raftcs_harness_end_session)     \
-  X(raftcs_harness_call)            \
-  X(raftcs_harness_advance)         \
-  X(raftcs_harness_next_push)       \
-  X(raftcs_server_stop)             \
-  X(raftcs_server_destroy)          \
-  X(raftcs_program_accept)          \
-  X(raftcs_program_destroy)         \
-  X(raftcs_channel_connect)         \
-  X(raftcs_channel_receive)         \
-  X(raftcs_channel_send)            \
-  X(raftcs_channel_destroy)         \
-  X(raftcs_test_cluster_create)     \
-  X(raftcs_test_cluster_configure)  \
-  X(raftcs_test_cluster_destroy)
-
-static struct {
-#define X(name) __typeof__(&name) name;
-  SERVER_FUNCTIONS(X)
-#undef X
-  int is_complete;
-  // NULL in release 0.5, whose raftcs_txn_t also lacks rows by position.
-  __typeof__(&raftcs_harness_next_message) next_message;
-  __typeof__(&raftcs_harness_use_user) use_user;
-  __typeof__(&raftcs_harness_use_capabilities) use_capabilities;  // NULL before release 0.7
-} server_api;
-
-static void load_server(void* library) {
-  *(void**)&server_api.next_message = dlsym(library, "raftcs_harness_next_message");
-  *(void**)&server_api.use_user = dlsym(library, "raftcs_harness_use_user");
-  *(void**)&server_api.use_capabilities = dlsym(library, "raftcs_harness_use_capabilities");
-  server_api.is_complete = 1;
-#define X(name) \
-  server_api.is_complete &= (*(void**)& server_api.name = dlsym(library, #name)) != NULL;
-  SERVER_FUNCTIONS(X)
-#undef X
-}
-
 #define SERVER(type, name, ...)                                       \
   JNIEXPORT type JNICALL Java_org_raftcs_service_ServerNative_##name( \
       JNIEnv* env UNUSED, jclass declaring UNUSED, ##__VA_ARGS__)
@@ -75,15 +19,13 @@ static void throw_failure(JNIEnv* env, jclass declaring, raftcs_status_t status,
 static int check(JNIEnv* env, jclass declaring, raftcs_status_t status, raftcs_error_t** error) {
   if (status == RAFTCS_OK) return 1;
   const int has_text = error != NULL && *error != NULL;
-  throw_failure(env, declaring, status, server_api.raftcs_status_outcome(status),
+  throw_failure(env, declaring, status, api.raftcs_status_outcome(status),
                 has_text ? api.raftcs_error_text(*error) : "");
   if (has_text) api.raftcs_error_destroy(*error);
   return 0;
 }
-#define CHECK(call) check(env, declaring, server_api.call, NULL)
-#define CHECK_ERROR(call) check(env, declaring, server_api.call, &error)
-
-SERVER(jboolean, isAvailable) { return server_api.is_complete != 0; }
+#define CHECK(call) check(env, declaring, api.call, NULL)
+#define CHECK_ERROR(call) check(env, declaring, api.call, &error)
 
 // ---- settings
 
@@ -99,7 +41,7 @@ SERVER(jlong, createConfig, jobjectArray settings) {
 // `out` gets the name, the value and the default. False past the last setting.
 SERVER(jboolean, settingAt, jlong config, jint i, jobjectArray out) {
   raftcs_setting_t row = {.struct_size = sizeof row};
-  if (server_api.raftcs_setting_at((uint32_t)i, &row) != RAFTCS_OK) return JNI_FALSE;
+  if (api.raftcs_setting_at((uint32_t)i, &row) != RAFTCS_OK) return JNI_FALSE;
   const char* value = NULL;
   return check(env, declaring, api.raftcs_config_get(HANDLE(config), row.name, &value), NULL) &&
          put_bytes(env, out, 0, row.name, strlen(row.name)) &&
@@ -189,20 +131,20 @@ SERVER(void, reload, jlong server) {
   CHECK_ERROR(raftcs_server_reload(HANDLE(server), &error));
 }
 
-SERVER(void, stop, jlong server) { server_api.raftcs_server_stop(HANDLE(server)); }
+SERVER(void, stop, jlong server) { api.raftcs_server_stop(HANDLE(server)); }
 
-SERVER(void, destroy, jlong server) { server_api.raftcs_server_destroy(HANDLE(server)); }
+SERVER(void, destroy, jlong server) { api.raftcs_server_destroy(HANDLE(server)); }
 
 // ---- channels
 
 // 0 once the server has stopped.
 SERVER(jlong, accept, jlong program) {
   raftcs_channel_t* channel = NULL;
-  server_api.raftcs_program_accept(HANDLE(program), -1, &channel);
+  api.raftcs_program_accept(HANDLE(program), -1, &channel);
   return NUMBER(channel);
 }
 
-SERVER(void, destroyProgram, jlong program) { server_api.raftcs_program_destroy(HANDLE(program)); }
+SERVER(void, destroyProgram, jlong program) { api.raftcs_program_destroy(HANDLE(program)); }
 
 SERVER(jlong, connect, jbyteArray address_text, jbyteArray message) {
   raftcs_channel_t* channel = NULL;
@@ -228,7 +170,7 @@ SERVER(void, send, jlong channel, jbyteArray message) {
   close_bytes(env, &bytes);
 }
 
-SERVER(void, destroyChannel, jlong channel) { server_api.raftcs_channel_destroy(HANDLE(channel)); }
+SERVER(void, destroyChannel, jlong channel) { api.raftcs_channel_destroy(HANDLE(channel)); }
 
 // ---- test clusters
 
@@ -243,6 +185,4 @@ SERVER(void, configureNode, jlong cluster, jint i, jlong config) {
   CHECK(raftcs_test_cluster_configure(HANDLE(cluster), (uint32_t)i, HANDLE(config)));
 }
 
-SERVER(void, destroyCluster, jlong cluster) {
-  server_api.raftcs_test_cluster_destroy(HANDLE(cluster));
-}
+SERVER(void, destroyCluster, jlong cluster) { api.raftcs_test_cluster_destroy(HANDLE(cluster)); }

@@ -11,9 +11,6 @@ typedef struct {
   jmethodID run;
 } table_type_t;
 
-static const char kOldLibrary[] =
-    "table services in this raftcs.jar need a libraftcs after release 0.5: upgrade the library";
-
 static const void* extension(void* service, const char* name) {
   return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? service : NULL;
 }
@@ -35,7 +32,6 @@ static JNIEnv* attach(JavaVM* vm) {
 }
 
 static raftcs_status_t run_method(raftcs_txn_t* txn) {
-  if (!RAFTCS_TXN_HAS_ROWS(txn)) return txn->fail(txn, kOldLibrary, strlen(kOldLibrary));
   const table_type_t* self = txn->context;
   JNIEnv* env = attach(self->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
@@ -77,10 +73,6 @@ static const char* next_text(const char** texts) {
 // ending with a NUL. Returns a raftcs_sm_type_t, or throws.
 SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint method_count,
        jint timeout_ms) {
-  if (server_api.next_message == NULL) {
-    throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE, kOldLibrary);
-    return 0;
-  }
   const jmethodID run =
       (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B[B)I");
   if (run == NULL) return 0;
@@ -147,8 +139,8 @@ SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles, jbyte
   }
   raftcs_error_t* error = NULL;
   const bytes_t address = open_bytes(env, address_text), version = open_bytes(env, version_text);
-  const raftcs_status_t status = server_api.raftcs_tables_serve(
-      text_of(&address), types, (size_t)count, text_of(&version), &error);
+  const raftcs_status_t status =
+      api.raftcs_tables_serve(text_of(&address), types, (size_t)count, text_of(&version), &error);
   free(types);
   close_bytes(env, &address);
   close_bytes(env, &version);
@@ -232,7 +224,6 @@ TXN(setTimer, jbyteArray name_array, jboolean is_time_of_day, jlong ms) {
 }
 
 TXN(schedule, jbyteArray name_array, jboolean is_time_of_day, jlong ms, jbyteArray call_array) {
-  if (!RAFTCS_TXN_HAS_TASKS(POINTER(raftcs_txn_t, txn))) return RAFTCS_ERR_UNSUPPORTED;
   const bytes_t name = open_bytes(env, name_array), call = open_bytes(env, call_array);
   const int32_t clock = is_time_of_day ? RAFTCS_TIMER_AT : RAFTCS_TIMER_AFTER;
   const jint status = CALL(schedule, text_of(&name), (size_t)name.length, clock, ms, call.data,
@@ -253,7 +244,7 @@ TXN(failCall, jbyteArray reason) { RETURN_WITH(reason, fail); }
 // Returns NULL if the call has none.
 SERVER(jbyteArray, capabilities, jlong handle) {
   const raftcs_txn_t* txn = HANDLE(handle);
-  if (!RAFTCS_TXN_HAS_TASKS(txn) || txn->capabilities.data == NULL) return NULL;
+  if (txn->capabilities.data == NULL) return NULL;
   return bytes_from(env, txn->capabilities.data, txn->capabilities.len);
 }
 
@@ -270,7 +261,7 @@ SERVER(jlong, deploy, jlong handle, jlong type) {
   return NUMBER(harness);
 }
 
-SERVER(void, closeHarness, jlong harness) { server_api.raftcs_harness_close(HANDLE(harness)); }
+SERVER(void, closeHarness, jlong harness) { api.raftcs_harness_close(HANDLE(harness)); }
 
 SERVER(void, useSession, jlong harness, jlong session, jbyteArray caller_text) {
   raftcs_error_t* error = NULL;
@@ -283,19 +274,14 @@ SERVER(void, useSession, jlong harness, jlong session, jbyteArray caller_text) {
 SERVER(void, useUser, jlong harness, jbyteArray user_text) {
   raftcs_error_t* error = NULL;
   const bytes_t user = open_bytes(env, user_text);
-  CHECK_ERROR(use_user(HANDLE(harness), text_of(&user), &error));
+  CHECK_ERROR(raftcs_harness_use_user(HANDLE(harness), text_of(&user), &error));
   close_bytes(env, &user);
 }
 
 SERVER(void, useCapabilities, jlong harness, jbyteArray text) {
-  if (server_api.use_capabilities == NULL) {
-    throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE,
-                  "useCapabilities needs a libraftcs after release 0.6: upgrade the library");
-    return;
-  }
   raftcs_error_t* error = NULL;
   const bytes_t capabilities = open_bytes(env, text);
-  CHECK_ERROR(use_capabilities(HANDLE(harness), text_of(&capabilities), &error));
+  CHECK_ERROR(raftcs_harness_use_capabilities(HANDLE(harness), text_of(&capabilities), &error));
   close_bytes(env, &capabilities);
 }
 
@@ -329,7 +315,8 @@ SERVER(jbyteArray, nextMessage, jlong harness, jbooleanArray out) {
   uint32_t is_failure = 0;
   const char* text = NULL;
   size_t length = 0;
-  if (server_api.next_message(HANDLE(harness), &is_failure, &text, &length) != 0) return NULL;
+  if (api.raftcs_harness_next_message(HANDLE(harness), &is_failure, &text, &length) != 0)
+    return NULL;
   (*env)->SetBooleanArrayRegion(env, out, 0, 1, &(jboolean){is_failure != 0});
   return bytes_from(env, text, length);
 }
@@ -338,7 +325,7 @@ SERVER(jbyteArray, nextMessage, jlong harness, jbooleanArray out) {
 SERVER(jbyteArray, nextPush, jlong harness, jlongArray out) {
   uint64_t session = 0;
   raftcs_packed_t push = {0};
-  if (server_api.raftcs_harness_next_push(HANDLE(harness), &session, &push.data, &push.len) != 0)
+  if (api.raftcs_harness_next_push(HANDLE(harness), &session, &push.data, &push.len) != 0)
     return NULL;
   (*env)->SetLongArrayRegion(env, out, 0, 1, &(jlong){(jlong)session});
   return bytes_from(env, push.data, push.len);

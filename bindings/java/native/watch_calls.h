@@ -1,31 +1,9 @@
 // watch_calls.h: the part of raftcs_java.c for live queries, of clients and of harnesses.
-#include "raftcs_watch.h"
-
-// Release 0.5 lacks these functions, and 0.6 lacks the last one.
-#define WATCH_FUNCTIONS(X)     \
-  X(raftcs_client_watch)       \
-  X(raftcs_client_watch_next)  \
-  X(raftcs_client_unwatch)     \
-  X(raftcs_harness_watch_next) \
-  X(raftcs_harness_set_call_options)
-
-static struct {
-#define X(name) __typeof__(&name) name;
-  WATCH_FUNCTIONS(X)
-#undef X
-} watch_api;
-
-static void load_watches(void* library) {
-#define X(name) *(void**)&watch_api.name = dlsym(library, #name);
-  WATCH_FUNCTIONS(X)
-#undef X
-}
 
 // Returns the watch's number, or a status. `declaration` may be null.
 NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong timeout_ms,
        jboolean is_stale, jlong max_age_ms, jlong min_index, jbyteArray declaration,
        jboolean repeats) {
-  if (watch_api.raftcs_client_watch == NULL) return RAFTCS_ERR_UNSUPPORTED;
   const bytes_t name = open_bytes(env, service), query = open_bytes(env, payload);
   const bytes_t method = open_bytes(env, declaration);
   const raftcs_call_options_t options = {
@@ -40,8 +18,8 @@ NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong
   uint64_t watch = 0;
   raftcs_status_t status = RAFTCS_ERR_NO_MEMORY;
   if (name.data != NULL && query.data != NULL && (declaration == NULL || method.data != NULL)) {
-    status = watch_api.raftcs_client_watch(HANDLE(client), text_of(&name), query.data,
-                                           (size_t)query.length, &options, &watch);
+    status = api.raftcs_client_watch(HANDLE(client), text_of(&name), query.data,
+                                     (size_t)query.length, &options, &watch);
   }
   close_bytes(env, &method);
   close_bytes(env, &query);
@@ -52,26 +30,20 @@ NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong
 // Returns the operation's number, or a status.
 NATIVE(jlong, watchNext, jlong client, jlong watch, jlong tag, jlong timeout_ms) {
   uint64_t id = 0;
-  const raftcs_status_t status = watch_api.raftcs_client_watch_next(HANDLE(client), (uint64_t)watch,
-                                                                    (uint64_t)tag, timeout_ms, &id);
+  const raftcs_status_t status =
+      api.raftcs_client_watch_next(HANDLE(client), (uint64_t)watch, (uint64_t)tag, timeout_ms, &id);
   return status == RAFTCS_OK ? (jlong)id : status;
 }
 
 NATIVE(jint, unwatch, jlong client, jlong watch) {
-  return watch_api.raftcs_client_unwatch(HANDLE(client), (uint64_t)watch);
+  return api.raftcs_client_unwatch(HANDLE(client), (uint64_t)watch);
 }
 
-// For the harness's next call or step. An older library runs the call without adapting it.
+// For the harness's next call or step.
 SERVER(void, setCallOptions, jlong harness, jbyteArray declaration, jboolean repeats) {
-  if (watch_api.raftcs_harness_set_call_options == NULL) {
-    if (repeats)
-      throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE,
-                    "withRepeat needs a libraftcs after release 0.6: upgrade the library");
-    return;
-  }
   const bytes_t method = open_bytes(env, declaration);
   if (method.data == NULL) return;
-  const raftcs_status_t status = watch_api.raftcs_harness_set_call_options(
+  const raftcs_status_t status = api.raftcs_harness_set_call_options(
       HANDLE(harness), text_of(&method), repeats ? RAFTCS_CALL_REPEAT : 0);
   close_bytes(env, &method);
   if (status != RAFTCS_OK) throw_failure(env, declaring, status, RAFTCS_OUTCOME_NONE, "");
@@ -79,10 +51,6 @@ SERVER(void, setCallOptions, jlong harness, jbyteArray declaration, jboolean rep
 
 // `numbers` holds the watch's state, which a failure changes too, and then gets the reply's code.
 SERVER(jbyteArray, watchNext, jlong harness, jbyteArray payload, jlongArray numbers) {
-  if (watch_api.raftcs_harness_watch_next == NULL) {
-    throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE, kOldLibrary);
-    return NULL;
-  }
   jlong before = 0;
   (*env)->GetLongArrayRegion(env, numbers, 0, 1, &before);
   uint64_t state = (uint64_t)before;
@@ -92,8 +60,8 @@ SERVER(jbyteArray, watchNext, jlong harness, jbyteArray payload, jlongArray numb
   const bytes_t call = open_bytes(env, payload);
   if (call.data == NULL) return NULL;
   const raftcs_status_t status =
-      watch_api.raftcs_harness_watch_next(HANDLE(harness), &state, call.data, (size_t)call.length,
-                                          &code, &reply.data, &reply.len, &error);
+      api.raftcs_harness_watch_next(HANDLE(harness), &state, call.data, (size_t)call.length, &code,
+                                    &reply.data, &reply.len, &error);
   close_bytes(env, &call);
   (*env)->SetLongArrayRegion(env, numbers, 0, 2, (jlong[]){(jlong)state, code});
   return check(env, declaring, status, &error) ? bytes_from(env, reply.data, reply.len) : NULL;

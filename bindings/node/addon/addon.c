@@ -14,20 +14,9 @@ static napi_value run_call(napi_env env, napi_callback_info info) {
   return exported->run(env, in);
 }
 
-static napi_value run_server_call(napi_env env, napi_callback_info info) {
-  if (!api.has_server) return fail(env, "this libraftcs cannot run services: install a newer one");
-  return run_call(env, info);
-}
-
-static napi_value run_table_call(napi_env env, napi_callback_info info) {
-  if (!api.has_tables)
-    return fail(env, "this libraftcs has no table services: install a newer one");
-  return run_server_call(env, info);
-}
-
 static napi_value run_txn_call(napi_env env, napi_callback_info info) {
   if (here.txn == NULL) return fail(env, "no method of a table service is running on this thread");
-  return run_server_call(env, info);
+  return run_call(env, info);
 }
 
 static void add_functions(napi_env env, napi_value object, const export_t* list,
@@ -55,17 +44,17 @@ NAPI_MODULE_INIT() {
   napi_set_named_property(env, exports, "rows", number(env, kTakeNumbers));
 
   napi_value server = add_object(env, exports, "server");
-  add_functions(env, server, config_exports, run_server_call);
-  add_functions(env, server, server_exports, run_server_call);
-  add_functions(env, server, channel_exports, run_server_call);
-  add_functions(env, server, test_cluster_exports, run_server_call);
+  add_functions(env, server, config_exports, run_call);
+  add_functions(env, server, server_exports, run_call);
+  add_functions(env, server, channel_exports, run_call);
+  add_functions(env, server, test_cluster_exports, run_call);
 
   napi_value tables = add_object(env, exports, "tables");
-  add_functions(env, tables, queries_exports, run_table_call);
-  add_functions(env, tables, table_pool_exports, run_table_call);
-  add_functions(env, tables, table_service_exports, run_table_call);
-  add_functions(env, tables, table_worker_exports, run_table_call);
-  add_functions(env, tables, table_harness_exports, run_table_call);
+  add_functions(env, tables, queries_exports, run_call);
+  add_functions(env, tables, table_pool_exports, run_call);
+  add_functions(env, tables, table_service_exports, run_call);
+  add_functions(env, tables, table_worker_exports, run_call);
+  add_functions(env, tables, table_harness_exports, run_call);
 
   napi_value txn = add_object(env, exports, "txn");
   add_functions(env, txn, table_txn_exports, run_txn_call);

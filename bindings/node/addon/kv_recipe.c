@@ -11,7 +11,6 @@ static void finalize_recipe(napi_env env, void* recipe, void* hint) {
 
 // kvCreate(key, flags, a watcher's version as a BigInt or a lock's value as bytes)
 static napi_value kv_create(napi_env env, napi_value* in) {
-  if (api.raftcs_kv_lock_create == NULL) return number(env, RAFTCS_ERR_UNSUPPORTED);
   napi_value made = NULL;
   void *key = NULL, *value = NULL;
   size_t key_len = 0, value_len = 0;

@@ -23,10 +23,6 @@ napi_value outcome(napi_env env, raftcs_status_t status, raftcs_error_t* error,
   return made;
 }
 
-napi_value fail_without_watches(napi_env env) {
-  return fail(env, "this libraftcs has no live queries: install one after 0.5");
-}
-
 static napi_value load(napi_env env, napi_value* in) {
   char* path = copy_text(env, in[0]);
   if (path == NULL) return fail(env, "the library path must be a string");
@@ -36,25 +32,10 @@ static napi_value load(napi_env env, napi_value* in) {
     napi_throw_error(env, NULL, dlerror());
     return NULL;
   }
-#define X(name)                                           \
-  *(void**)&api.name = dlsym(library, #name);             \
-  if (api.name == NULL) {                                 \
-    napi_throw_error(env, NULL, "missing symbol " #name); \
-    return NULL;                                          \
-  }
-  CLIENT_FUNCTIONS(X)
-#undef X
 #define X(name) *(void**)&api.name = dlsym(library, #name);
-  OPTIONAL_FUNCTIONS(X)
+  FUNCTIONS(X)
 #undef X
-#define X(name) has_all &= api.name != NULL;
-  bool has_all = true;
-  SERVER_FUNCTIONS(X)
-  api.has_server = has_all;
-  has_all = true;
-  TABLE_FUNCTIONS(X)
-  api.has_tables = has_all;
-#undef X
+  if (api.raftcs_version == NULL) return fail(env, "it is not libraftcs");
   return number(env, api.raftcs_version());
 }
 

@@ -11,133 +11,110 @@
 #include "raftcs_watch.h"
 #include "raftcs_worker.h"
 
-#define CLIENT_FUNCTIONS(X)       \
-  X(raftcs_version)               \
-  X(raftcs_status_at)             \
-  X(raftcs_status_name)           \
-  X(raftcs_status_text)           \
-  X(raftcs_status_outcome)        \
-  X(raftcs_status_is_retriable)   \
-  X(raftcs_error_text)            \
-  X(raftcs_error_destroy)         \
-  X(raftcs_config_create)         \
-  X(raftcs_config_set)            \
-  X(raftcs_config_destroy)        \
-  X(raftcs_queue_create)          \
-  X(raftcs_queue_open_fd)         \
-  X(raftcs_queue_next_batch)      \
-  X(raftcs_queue_destroy)         \
-  X(raftcs_event_info)            \
-  X(raftcs_event_destroy_batch)   \
-  X(raftcs_client_create)         \
-  X(raftcs_client_open)           \
-  X(raftcs_client_resume)         \
-  X(raftcs_client_wait_connected) \
-  X(raftcs_client_submit)         \
-  X(raftcs_client_query)          \
-  X(raftcs_client_query_wait)     \
-  X(raftcs_client_cancel)         \
-  X(raftcs_client_ack)            \
-  X(raftcs_client_info)           \
-  X(raftcs_client_export_session) \
-  X(raftcs_client_close)          \
-  X(raftcs_client_destroy)
-
-// An older library lacks these functions, and supports everything except SQL.
-#define SQL_FUNCTIONS(X)         \
-  X(raftcs_sql_protocol_create)  \
-  X(raftcs_sql_protocol_destroy) \
-  X(raftcs_sql_protocol_run)     \
-  X(raftcs_sql_protocol_more)    \
-  X(raftcs_sql_protocol_answer)  \
-  X(raftcs_sql_protocol_saw)     \
-  X(raftcs_sql_follower_create)  \
-  X(raftcs_sql_follower_destroy) \
-  X(raftcs_sql_follower_next)    \
-  X(raftcs_sql_follower_answer)  \
-  X(raftcs_sql_follower_heard)   \
-  X(raftcs_sql_follower_lost)    \
-  X(raftcs_sql_first_statement)
-
-// An older library lacks these functions, and supports everything except watchers and locks.
-#define RECIPE_FUNCTIONS(X)   \
-  X(raftcs_kv_watcher_create) \
-  X(raftcs_kv_lock_create)    \
-  X(raftcs_kv_recipe_destroy) \
-  X(raftcs_kv_recipe_next)    \
-  X(raftcs_kv_recipe_answer)  \
-  X(raftcs_kv_recipe_heard)   \
-  X(raftcs_kv_recipe_lost)
-
-// An older library lacks them, and still serves clients.
-#define SERVER_FUNCTIONS(X)         \
-  X(raftcs_config_get)              \
-  X(raftcs_setting_at)              \
-  X(raftcs_server_create)           \
-  X(raftcs_server_register_program) \
-  X(raftcs_server_start)            \
-  X(raftcs_server_configure_client) \
-  X(raftcs_server_watch_leadership) \
-  X(raftcs_server_admin)            \
-  X(raftcs_server_join)             \
-  X(raftcs_server_reload)           \
-  X(raftcs_server_stop)             \
-  X(raftcs_server_destroy)          \
-  X(raftcs_program_accept)          \
-  X(raftcs_program_destroy)         \
-  X(raftcs_channel_connect)         \
-  X(raftcs_channel_receive)         \
-  X(raftcs_channel_send)            \
-  X(raftcs_channel_destroy)         \
-  X(raftcs_test_cluster_create)     \
-  X(raftcs_test_cluster_configure)  \
-  X(raftcs_test_cluster_destroy)
-
-// An older library lacks them, and does all but table services.
-#define TABLE_FUNCTIONS(X)          \
-  X(raftcs_server_register_sm_with) \
-  X(raftcs_harness_open)            \
-  X(raftcs_harness_close)           \
-  X(raftcs_harness_deploy)          \
-  X(raftcs_harness_use_session)     \
-  X(raftcs_harness_end_session)     \
-  X(raftcs_harness_call)            \
-  X(raftcs_harness_advance)         \
-  X(raftcs_harness_next_push)
-
-// Release 0.5 lacks them. It also lacks rows by position, and ignores tables_context.
-#define NEWER_FUNCTIONS(X)         \
-  X(raftcs_harness_next_message)   \
-  X(raftcs_harness_use_user)       \
-  X(raftcs_client_watch)           \
-  X(raftcs_client_watch_next)      \
-  X(raftcs_client_watch_next_wait) \
-  X(raftcs_client_unwatch)         \
-  X(raftcs_harness_watch_next)
-
-// Release 0.6 lacks them, and cannot run a plugin.
-#define WORKER_FUNCTIONS(X)          \
+// library.js checks the version before any other call. Release 0.9 lacks the last two functions,
+// which only a client needs.
+#define FUNCTIONS(X)                 \
+  X(raftcs_version)                  \
+  X(raftcs_status_at)                \
+  X(raftcs_status_name)              \
+  X(raftcs_status_text)              \
+  X(raftcs_status_outcome)           \
+  X(raftcs_status_is_retriable)      \
+  X(raftcs_error_text)               \
+  X(raftcs_error_destroy)            \
+  X(raftcs_config_create)            \
+  X(raftcs_config_set)               \
+  X(raftcs_config_destroy)           \
+  X(raftcs_queue_create)             \
+  X(raftcs_queue_open_fd)            \
+  X(raftcs_queue_next_batch)         \
+  X(raftcs_queue_destroy)            \
+  X(raftcs_event_info)               \
+  X(raftcs_event_destroy_batch)      \
+  X(raftcs_client_create)            \
+  X(raftcs_client_open)              \
+  X(raftcs_client_resume)            \
+  X(raftcs_client_wait_connected)    \
+  X(raftcs_client_submit)            \
+  X(raftcs_client_query)             \
+  X(raftcs_client_query_wait)        \
+  X(raftcs_client_cancel)            \
+  X(raftcs_client_ack)               \
+  X(raftcs_client_info)              \
+  X(raftcs_client_export_session)    \
+  X(raftcs_client_close)             \
+  X(raftcs_client_destroy)           \
+  X(raftcs_sql_protocol_create)      \
+  X(raftcs_sql_protocol_destroy)     \
+  X(raftcs_sql_protocol_run)         \
+  X(raftcs_sql_protocol_more)        \
+  X(raftcs_sql_protocol_answer)      \
+  X(raftcs_sql_protocol_saw)         \
+  X(raftcs_sql_follower_create)      \
+  X(raftcs_sql_follower_destroy)     \
+  X(raftcs_sql_follower_next)        \
+  X(raftcs_sql_follower_answer)      \
+  X(raftcs_sql_follower_heard)       \
+  X(raftcs_sql_follower_lost)        \
+  X(raftcs_sql_first_statement)      \
+  X(raftcs_kv_watcher_create)        \
+  X(raftcs_kv_lock_create)           \
+  X(raftcs_kv_recipe_destroy)        \
+  X(raftcs_kv_recipe_next)           \
+  X(raftcs_kv_recipe_answer)         \
+  X(raftcs_kv_recipe_heard)          \
+  X(raftcs_kv_recipe_lost)           \
+  X(raftcs_config_get)               \
+  X(raftcs_setting_at)               \
+  X(raftcs_server_create)            \
+  X(raftcs_server_register_program)  \
+  X(raftcs_server_start)             \
+  X(raftcs_server_configure_client)  \
+  X(raftcs_server_watch_leadership)  \
+  X(raftcs_server_admin)             \
+  X(raftcs_server_join)              \
+  X(raftcs_server_reload)            \
+  X(raftcs_server_stop)              \
+  X(raftcs_server_destroy)           \
+  X(raftcs_program_accept)           \
+  X(raftcs_program_destroy)          \
+  X(raftcs_channel_connect)          \
+  X(raftcs_channel_receive)          \
+  X(raftcs_channel_send)             \
+  X(raftcs_channel_destroy)          \
+  X(raftcs_test_cluster_create)      \
+  X(raftcs_test_cluster_configure)   \
+  X(raftcs_test_cluster_destroy)     \
+  X(raftcs_server_register_sm_with)  \
+  X(raftcs_harness_open)             \
+  X(raftcs_harness_close)            \
+  X(raftcs_harness_deploy)           \
+  X(raftcs_harness_use_session)      \
+  X(raftcs_harness_end_session)      \
+  X(raftcs_harness_call)             \
+  X(raftcs_harness_advance)          \
+  X(raftcs_harness_next_push)        \
+  X(raftcs_harness_next_message)     \
+  X(raftcs_harness_use_user)         \
+  X(raftcs_client_watch)             \
+  X(raftcs_client_watch_next)        \
+  X(raftcs_client_watch_next_wait)   \
+  X(raftcs_client_unwatch)           \
+  X(raftcs_harness_watch_next)       \
   X(raftcs_worker_open)              \
   X(raftcs_worker_fd)                \
   X(raftcs_worker_step)              \
   X(raftcs_worker_report_late_error) \
   X(raftcs_harness_use_capabilities) \
   X(raftcs_harness_set_time)         \
-  X(raftcs_harness_set_call_options)
-
-// Release 0.9 lacks the first two, and still runs services.
-#define OPTIONAL_FUNCTIONS(X)       \
-  X(raftcs_client_set_current_push) \
-  X(raftcs_client_hold_push)        \
-  SQL_FUNCTIONS(X)                  \
-  RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) WORKER_FUNCTIONS(X)
+  X(raftcs_harness_set_call_options) \
+  X(raftcs_client_set_current_push)  \
+  X(raftcs_client_hold_push)
 
 typedef struct {
 #define X(name) __typeof__(&name) name;
-  CLIENT_FUNCTIONS(X)
-  OPTIONAL_FUNCTIONS(X)
+  FUNCTIONS(X)
 #undef X
-  bool has_server, has_tables;
 } api_t;
 
 extern api_t api;
@@ -147,5 +124,3 @@ enum { kPollMs = 100 };
 
 // The handle, or the failure. Destroys the error.
 napi_value outcome(napi_env env, raftcs_status_t status, raftcs_error_t* error, const void* handle);
-
-napi_value fail_without_watches(napi_env env);

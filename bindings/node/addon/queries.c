@@ -56,7 +56,6 @@ static napi_value query_wait(napi_env env, napi_value* in) {
 // watch(client, service, payload, timeoutMs, stale, maxAgeMs, minIndex, declaration, repeat): the
 // watch's number, above 0, or a status.
 static napi_value watch_create(napi_env env, napi_value* in) {
-  if (api.raftcs_client_watch == NULL) return fail_without_watches(env);
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];
   if (!service_name_of(env, in[1], service)) return number(env, RAFTCS_ERR_INVALID_ARGUMENT);

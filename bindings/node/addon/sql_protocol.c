@@ -11,10 +11,6 @@ static void finalize_protocol(napi_env env, void* protocol, void* hint) {
 
 // sqlCreate(lockWaitMs, like): a protocol, or a status. 0 selects the library's default.
 static napi_value sql_create(napi_env env, napi_value* in) {
-#define X(name) \
-  if (api.name == NULL) return fail(env, "SQL needs a newer libraftcs: this one lacks " #name);
-  SQL_FUNCTIONS(X)
-#undef X
   const raftcs_sql_protocol_options_t options = {
       .struct_size = sizeof options,
       .lock_wait_ms = (int64_t)double_of(env, in[0]),

@@ -84,8 +84,6 @@ static napi_value harness_use_user(napi_env env, napi_value* in) {
 
 // useCapabilities(harness, run, capabilities)
 static napi_value harness_use_capabilities(napi_env env, napi_value* in) {
-  if (api.raftcs_harness_use_capabilities == NULL)
-    return fail(env, "capabilities in a harness need libraftcs 0.7 or later");
   char* capabilities = copy_text(env, in[2]);
   if (capabilities == NULL) return fail(env, "useCapabilities() takes a string such as 'zone=eu'");
   raftcs_error_t* error = NULL;
@@ -104,8 +102,6 @@ static napi_value harness_end_session(napi_env env, napi_value* in) {
 
 // From the declaration and `repeat`, which follow the payload.
 static raftcs_status_t set_call_options(napi_env env, napi_value* in) {
-  if (api.raftcs_harness_set_call_options == NULL)
-    return uint_of(env, in[5]) != 0 ? RAFTCS_ERR_UNSUPPORTED : RAFTCS_OK;
   return api.raftcs_harness_set_call_options(enter_harness(env, in), declaration_of(env, in[4]),
                                              uint_of(env, in[5]) != 0 ? RAFTCS_CALL_REPEAT : 0);
 }
@@ -127,7 +123,6 @@ static napi_value harness_call(napi_env env, napi_value* in) {
 
 // setTime(harness, run, wallMs)
 static napi_value harness_set_time(napi_env env, napi_value* in) {
-  if (api.raftcs_harness_set_time == NULL) return outcome(env, RAFTCS_OK, NULL, NULL);
   int64_t wall_ms = -1;
   napi_get_value_int64(env, in[2], &wall_ms);
   raftcs_error_t* error = NULL;

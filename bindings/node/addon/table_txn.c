@@ -93,7 +93,6 @@ static napi_value txn_set_timer(napi_env env, napi_value* in) {
 
 // schedule(name, clock, ms, call): the name may be undefined.
 static napi_value txn_schedule(napi_env env, napi_value* in) {
-  if (!RAFTCS_TXN_HAS_TASKS(here.txn)) return fail(env, "tasks need libraftcs 0.7 or later");
   void* name = NULL;
   size_t length = 0;
   if (bytes_of(env, in[0], &name, &length) && length == 0) name = "";  // NULL would mean no name
@@ -107,7 +106,7 @@ static napi_value txn_schedule(napi_env env, napi_value* in) {
 // capabilities(): a Buffer, or undefined.
 static napi_value txn_capabilities(napi_env env, napi_value* in) {
   (void)in;
-  if (!RAFTCS_TXN_HAS_TASKS(here.txn) || here.txn->capabilities.data == NULL) return NULL;
+  if (here.txn->capabilities.data == NULL) return NULL;
   return buffer(env, here.txn->capabilities);
 }
 
@@ -148,7 +147,7 @@ static napi_value txn_note(napi_env env, napi_value* in) {
 static napi_value txn_ignore_caller(napi_env env, napi_value* in) {
   (void)env;
   (void)in;
-  if (RAFTCS_TXN_HAS_ROWS(here.txn)) here.txn->ignores_caller = 1;
+  here.txn->ignores_caller = 1;
   return NULL;
 }
 

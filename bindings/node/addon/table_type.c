@@ -25,11 +25,6 @@ static const void* extension(void* service, const char* name) {
 }
 
 table_type_t* new_type(napi_env env, napi_value declared) {
-  if (api.raftcs_harness_next_message == NULL) {
-    fail(env,
-         "this package needs a libraftcs after 0.5 to run a table service: install a newer one");
-    return NULL;
-  }
   napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);
   const uint32_t table_count = length_of(env, table_texts);
   const uint32_t method_count = length_of(env, method_texts);

@@ -67,14 +67,7 @@ static napi_value worker_report_late_error(napi_env env, napi_value* in) {
   return NULL;
 }
 
-// canStep(): 1 if the library supports the functions above.
-static napi_value worker_can_step(napi_env env, napi_value* in) {
-  (void)in;
-  return number(env, api.raftcs_worker_open != NULL);
-}
-
 const export_t table_worker_exports[] = {
-    {.name = "canStep", .run = worker_can_step},
     {.name = "onBatch", .run = worker_on_batch},
     {.name = "step", .run = worker_step},
     {.name = "reportLateError", .run = worker_report_late_error},

@@ -27,6 +27,5 @@ destroy_batch: Callable[..., None] = PYFUNCTYPE(None)(("raftcs_event_destroy_bat
 next_batch: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_queue_next_batch", api.library))
 query: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_client_query", api.library))
 query_wait: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_client_query_wait", api.library))
-query_attended: Callable[..., int] = query  # before release 0.7
-if hasattr(api.library, "raftcs_client_query_attended"):
-    query_attended = CFUNCTYPE(c_int32)(("raftcs_client_query_attended", api.library))
+query_attended: Callable[..., int] = CFUNCTYPE(c_int32)(
+    ("raftcs_client_query_attended", api.library))

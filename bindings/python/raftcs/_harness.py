@@ -16,7 +16,7 @@ from ._callback import raise_escaped
 from ._declared import Declared
 from ._events import Reply
 from ._library import api, c_text
-from ._table_service import TableType, require_tasks, wall_ms
+from ._table_service import TableType, wall_ms
 from ._typed_client import BlockingServices
 from ._typed_definition import definition_of
 from .config import raise_error
@@ -39,7 +39,6 @@ _PROTOTYPES = {
     "next_push": CFUNCTYPE(c_int32, *[c_void_p] * 4),
     "next_message": CFUNCTYPE(c_int32, *[c_void_p] * 4),
 }
-_HAS_SETTERS = hasattr(api.library, "raftcs_harness_set_time")  # since release 0.7
 
 
 @functools.lru_cache(maxsize=None)
@@ -114,11 +113,10 @@ class Harness(BlockingServices):
         raise_error(_function("open")(address, byref(self._handle), byref(error)), error)
         self._finalizer = weakref.finalize(self, _function("close"), self._handle)
         self._finalizer.atexit = False
-        if _HAS_SETTERS:
-            try:
-                self._run("set_time", int(wall_ms(time.time())))
-            except errors.InvalidArgument as refusal:  # only a test of ctx.at() needs that time
-                warnings.warn(f"{refusal.args[0]}, so it starts at the real time", RuntimeWarning)
+        try:
+            self._run("set_time", int(wall_ms(time.time())))
+        except errors.InvalidArgument as refusal:  # only a test of ctx.at() needs that time
+            warnings.warn(f"{refusal.args[0]}, so it starts at the real time", RuntimeWarning)
         self._show_messages()
 
     def deploy(self, service: type) -> None:
@@ -133,7 +131,6 @@ class Harness(BlockingServices):
         self._run("use_session", _in_range("session", session, 1 << 64),
                   c_text("caller", caller.encode()))
         if capabilities is not None:
-            require_tasks("give a session capabilities")
             self._run("use_capabilities", _as_setting(capabilities))
 
     def use_user(self, user: str) -> None:
@@ -183,11 +180,8 @@ class Harness(BlockingServices):
         return _HarnessSource(self, call, options)
 
     def _set_call_options(self, declaration: Optional[bytes], flags: int = 0) -> None:
-        if _HAS_SETTERS and (declaration or flags):
+        if declaration or flags:
             errors.check(_function("set_call_options")(self._open_handle(), declaration, flags))
-        elif flags:
-            raise errors.make(_ffi.ERR_UNSUPPORTED, "cannot repeat results: that needs libraftcs "
-                              "0.7. Upgrade the library")
 
     def _open_handle(self) -> c_void_p:
         if not self._finalizer.alive:

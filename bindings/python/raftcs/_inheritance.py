@@ -35,5 +35,4 @@ class Inheritance(HasLock):
         self.is_due = self.is_allowed
 
     def may_replace(self, client: c_void_p) -> bool:
-        is_replaceable = api.raftcs_client_is_replaceable  # None before release 0.7
-        return self.is_due and is_replaceable is not None and bool(is_replaceable(client))
+        return self.is_due and bool(api.raftcs_client_is_replaceable(client))

@@ -23,10 +23,8 @@ TimeLeft = Callable[[], Optional[float]]  # seconds; None: a call has the config
 class Recipe:
     """One watcher or lock attempt. A returned step is valid until the next call."""
 
-    def __init__(self, service: str, command: str, create: Optional[Callable[..., int]],
+    def __init__(self, service: str, command: str, create: Callable[..., int],
                  *arguments: Union[bytes, int]) -> None:
-        if create is None:
-            raise errors.make(_ffi.ERR_UNSUPPORTED, "watchers and locks need a newer libraftcs")
         self._service, self._since = service, SINCE[command]
         self._handle = c_void_p()
         errors.check(create(*arguments, byref(self._handle)))

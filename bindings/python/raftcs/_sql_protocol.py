@@ -6,7 +6,6 @@ it. It yields each message, and receives the reply or the exception.
 from __future__ import annotations
 
 from ctypes import PyDLL, byref, c_void_p, sizeof, string_at
-from sqlite3 import NotSupportedError
 from typing import Callable, Generator, NamedTuple, Optional, TypeVar
 
 from . import _ffi, _library, _sql_ffi as ffi, errors
@@ -49,9 +48,6 @@ class Protocol:
         self.turn = ffi.SqlTurn(sizeof(ffi.SqlTurn))
         self._out = byref(self.turn)
         self._calls = 0
-        if api.raftcs_sql_protocol_run_with is None:
-            raise NotSupportedError("raftcs.sql needs a newer libraftcs: install the library of "
-                                    "the same release as this package")
         options = ffi.SqlProtocolOptions(sizeof(ffi.SqlProtocolOptions), lock_hold_ms=HOLD_MS)
         check(api.raftcs_sql_protocol_create(byref(options), byref(self._handle)))
 

@@ -2,7 +2,7 @@
 executemany, executescript, and the values that cursors show."""
 from __future__ import annotations
 
-from sqlite3 import Error, NotSupportedError, OperationalError, ProgrammingError
+from sqlite3 import Error, OperationalError, ProgrammingError
 from typing import Iterable, List, Optional, Set
 from weakref import WeakKeyDictionary
 
@@ -36,7 +36,6 @@ class Session:
         self.isolation_level = isolation_level
         self.autocommit: int = LEGACY_TRANSACTION_CONTROL  # or True or False
         self.late_errors = late_errors
-        self._last_id = 0  # for a library without counters
         self._protocol = Protocol()
         self._turn = self._protocol.turn
         # Of the open transaction:
@@ -46,12 +45,11 @@ class Session:
         self._is_early = False  # sqlite3 would not have begun it yet
         timeout_ms = round(min(max(lock_timeout * 1000, 0), 2 ** 31 - 1))
         next(self._control(f"PRAGMA busy_timeout = {timeout_ms}"), None)  # sends nothing
-        self._has_counters = self._turn.struct_size > ffi.SqlTurn.last_id.offset
 
     @property
     def last_id(self) -> int:
         """The connection's last_insert_rowid()."""
-        return int(self._turn.last_id) if self._has_counters else self._last_id
+        return int(self._turn.last_id)
 
     @property
     def in_transaction(self) -> bool:
@@ -178,7 +176,6 @@ class Session:
             at = result.read(data, at)
             result.has_id = result.last_id == 0 and 0 < turn.first_with_id <= number
             number += result.count
-            self._last_id = result.last_id or self._last_id
         return results[-1]
 
     def _control(self, sql: str, mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
@@ -213,9 +210,6 @@ class Session:
 
     def see_changes(self) -> int:
         """How many rows all statements have changed. The program knows that from now on."""
-        if not self._has_counters:
-            raise NotSupportedError("total_changes needs a newer libraftcs: install the library of "
-                                    "the same release as this package")
         self._protocol.saw(1, 1 << 63, ffi.SQL_SAW_BATCH | ffi.SQL_SAW_CHANGES)
         return int(self._turn.total_changes)
 

@@ -77,7 +77,7 @@ class Call:
         self.functions: Any = None
 
     def copy_functions(self, txn: Txn) -> Any:
-        """They are the same in every call. Those that an older library lacks are null."""
+        """They are the same in every call. Fields that the library lacks are null."""
         known = string_at(addressof(txn), txn.struct_size)
         copy = Txn.from_buffer_copy(known.ljust(sizeof(Txn), b"\0"))
         self.functions = type("Functions", (), {

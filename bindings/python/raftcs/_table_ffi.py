@@ -62,7 +62,6 @@ class Txn(Structure):
     ]
 
 
-TXN_BYTES_MIN = 240  # that of release 0.6, which ends with ignores_caller
 SESSION_ERROR_OFFSET = Txn.session_error.offset  # since release 0.10
 
 

@@ -81,8 +81,7 @@ class Record:
     def may_derive_fields(self) -> bool:
         """Whether a read keeps what the constructor derives, as in `self.total = self.a + self.b`.
 
-        Programs of release 0.5 rely on that. It had no models, and a dataclass of pydantic 1 would
-        reset its aliased fields."""
+        A model does not, and a dataclass of pydantic 1 would reset its aliased fields."""
         return self.has_code and not (self.is_model or hasattr(self.cls, "__pydantic_model__"))
 
     @functools.cached_property

@@ -11,14 +11,13 @@ from pathlib import Path
 from threading import get_ident
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
-from . import _ffi, _table_ffi, errors
+from . import _ffi, _table_ffi
 from ._breakpoint import breakpoint_advice
 from ._callback import Callback, is_interrupt
 from ._compiled_codec import compiled_encoder_of
 from ._direct import MEMORY, word
 from ._held_rows import HeldRows
 from ._index_checks import check_reads
-from ._library import api
 from ._table import Call, CallFailed, check
 from ._table_codec import value_encoder_of
 from ._table_constants import Constants
@@ -33,7 +32,6 @@ from ._write_barrier import may_bypass
 from .msgpack import pack, unpack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
-_HAS_TASKS = hasattr(api.library, "raftcs_schedule")  # since release 0.7
 _TRACEBACK_BYTES_MAX = 15_000  # the library would cut off the end, which matters most
 _PLAIN_READERS = {type_of(each).read for each in (bool, int, str)}
 _PACKAGE = Path(__file__).parent
@@ -64,12 +62,6 @@ def _unix_time_s(when: datetime.datetime, function: str) -> float:
 
 def _clamped_ms(ms: float) -> int:
     return int(max(0, min(ms, DEADLINE_MAX_MS)))
-
-
-def require_tasks(action: str) -> None:
-    if not _HAS_TASKS:
-        raise errors.make(_ffi.ERR_UNSUPPORTED,
-                          f"cannot {action}: that needs libraftcs 0.7. Upgrade the library")
 
 
 def _task_of(service: type, method: Any) -> Task:
@@ -125,11 +117,10 @@ class TableContext(Context):
 
     @property
     def capabilities(self) -> Dict[str, str]:
-        require_tasks("read ctx.capabilities")
         txn = cast(self._call.txn(), POINTER(Txn)).contents
         if not txn.capabilities:
-            raise TypeError("ctx.capabilities exists only in on_session_start, on a node of "
-                            "release 0.7 or later. Store what other methods need in a table")
+            raise TypeError("ctx.capabilities exists only in on_session_start. "
+                            "Store what other methods need in a table")
         return dict(unpack(MEMORY[txn.capabilities:txn.capabilities + txn.capabilities_len]))
 
     def _schedule(self, when: When, task: Any, arguments: Tuple[Any, ...],
@@ -219,12 +210,6 @@ class TableType:
         return cls._made[definition.cls]
 
     def __init__(self, definition: Definition) -> None:
-        # The loaded library makes every raftcs_txn_t. It got this function together with `fetch`.
-        if not hasattr(api.library, "raftcs_harness_next_message"):
-            raise errors.make(_ffi.ERR_UNSUPPORTED, f"cannot run table service '{definition.id}': "
-                              "this package needs a libraftcs newer than 0.5. Upgrade the library")
-        if definition.tasks:
-            require_tasks(f"run the tasks of table service '{definition.id}'")
         self._definition = definition
         self._may_observe = not may_bypass(
             definition.cls, [table._row for table in definition.tables.values()])
@@ -304,8 +289,7 @@ class TableType:
             finally:
                 if call.tracked is None:  # a query, however it has ended
                     txn.ignores_caller = not call.saw_caller
-                    if txn.struct_size > _table_ffi.TXN_BYTES_MIN:
-                        txn.ignores_time = not call.saw_time
+                    txn.ignores_time = not call.saw_time
                 elif call.saw_session and txn.struct_size > _table_ffi.SESSION_ERROR_OFFSET:
                     txn.relies_on_session = 1
                 call.end()

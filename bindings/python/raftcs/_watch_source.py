@@ -28,9 +28,6 @@ _PROTOTYPES = {
 
 @functools.lru_cache(maxsize=None)
 def _function(name: str) -> Any:
-    if not hasattr(api.library, "raftcs_client_watch"):
-        raise errors.make(_ffi.ERR_UNSUPPORTED, "cannot watch a query: that needs a libraftcs "
-                          "newer than 0.5. Upgrade the library")
     return _PROTOTYPES[name](("raftcs_client_" + name, api.library))
 
 

@@ -1,6 +1,6 @@
 //! A session with a cluster.
 
-use crate::error::{check, text_of};
+use crate::error::{check, check_library_version, text_of};
 use crate::key_paths::absolute_key_list;
 use crate::shared::{Operation, Shared};
 use crate::slot::Kept;
@@ -62,6 +62,7 @@ impl Options {
 
     /// Makes the client and starts to connect.
     pub fn open(&self) -> Result<Client> {
+        check_library_version()?;
         let mut config = null_mut();
         check(unsafe { sys::raftcs_config_create(&mut config) })?;
         let made = self.create(config);

@@ -125,6 +125,22 @@ pub(crate) fn check(status: i32) -> Result<()> {
     Err(Error::refusal(status, ""))
 }
 
+/// Refuses a library that is too old. Rust runs no code at load time, so each entry point calls it.
+pub(crate) fn check_library_version() -> Result<()> {
+    const OLDEST_MINOR: u32 = 9; // a service gets the library of its node
+    let version = unsafe { sys::raftcs_version() };
+    let (major, minor) = (version >> 24, (version >> 16) & 255);
+    if major == sys::VERSION_MAJOR && minor >= OLDEST_MINOR {
+        return Ok(());
+    }
+    let text = format!(
+        "libraftcs has version {major}.{minor}; this crate needs {}.{} or a later minor",
+        sys::VERSION_MAJOR,
+        OLDEST_MINOR
+    );
+    Err(Error::refusal(sys::ERR_VERSION_MISMATCH, &text))
+}
+
 /// A copy of a borrowed text of the library.
 pub(crate) fn text_of(text: *const c_char) -> String {
     if text.is_null() {

@@ -3,6 +3,10 @@
 set(bindings ${PROJECT_SOURCE_DIR}/bindings)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
 
+add_library(raftcs_old_library SHARED ../standin/old_library.c)
+target_include_directories(raftcs_old_library PRIVATE ${PROJECT_SOURCE_DIR}/include)
+target_compile_definitions(raftcs_old_library PRIVATE RAFTCS_BUILDING)
+
 # rcs_cases(LANGUAGE COMMAND...): registers the tests for the runner that COMMAND starts.
 function(rcs_cases language)
   add_test(NAME bindings.${language}.cases
@@ -10,8 +14,10 @@ function(rcs_cases language)
   set(environment ${cluster_environment} RAFTCS_CASES_LIBRARY=$<TARGET_FILE:raftcs>
       RAFTCS_CASES_STANDIN=$<TARGET_FILE:raftcs_standin> ${python_path}
       PYTHONDONTWRITEBYTECODE=1)
-  set_tests_properties(bindings.${language}.cases PROPERTIES TIMEOUT 600
-                       ENVIRONMENT "${environment}")
+  add_test(NAME bindings.${language}.old_library COMMAND Python3::Interpreter
+    ${CMAKE_CURRENT_SOURCE_DIR}/test_old_library.py $<TARGET_FILE:raftcs_old_library> ${ARGN})
+  set_tests_properties(bindings.${language}.cases bindings.${language}.old_library
+                       PROPERTIES TIMEOUT 600 ENVIRONMENT "${environment}")
   if(TARGET sql AND NOT language MATCHES "cpp|python")  # bindings.python.sql_differential has both
     add_test(NAME bindings.${language}.sql_differential COMMAND Python3::Interpreter
       ${CMAKE_CURRENT_SOURCE_DIR}/../python/test_sql_differential.py --runner ${ARGN})

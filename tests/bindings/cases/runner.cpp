@@ -537,6 +537,7 @@ std::string answer_to(Runner& runner, const std::string& line) {
     return std::string("error ") + raftcs_status_name(refused.code) + " " +
            kOutcomes[refused.outcome];
   } catch (const raftcs::Error& error) {
+    std::cerr << error.what() << '\n';
     return std::string("error ") + raftcs_status_name(error.status()) + " " +
            kOutcomes[static_cast<int>(error.outcome())];
   }

@@ -2,10 +2,6 @@
 'use strict';
 
 const assert = require('node:assert');
-const { spawnSync } = require('node:child_process');
-const fs = require('node:fs');
-const os = require('node:os');
-const path = require('node:path');
 const { test } = require('node:test');
 const { setTimeout } = require('node:timers/promises');
 const { sql } = require('../../../bindings/node');
@@ -13,7 +9,6 @@ const { RaftcsError } = require('../../../bindings/node/errors.js');
 const native = require('../../../bindings/node/library.js');
 const { pack, unpack } = require('../../../bindings/node/msgpack.js');
 
-const BINDING = path.join(__dirname, '../../../bindings/node');
 const TIMED_OUT = -203;
 const UNKNOWN = 3;
 const ASKS_FOR_COUNTS = '/*raftcs_counts*/select 0';
@@ -168,23 +163,4 @@ test('close() waits for the calls before it, and forgets an open transaction', a
   assert.deepStrictEqual(await call, { changes: 1, lastId: 7 });
   await assert.rejects(transaction.run('delete from a'), { code: 'CLOSED' });
   await transaction.rollback();
-});
-
-test('a library without SQL does all the rest', () => {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'raftcs-node-'));
-  try {
-    const library = fs.readFileSync(process.env.RAFTCS_LIBRARY).toString('latin1');
-    const older = path.join(folder, 'libraftcs.so.0');
-    const other = library.replaceAll('raftcs_sql_protocol_', 'raftcs_old_protocol_');
-    fs.writeFileSync(older, other, 'latin1');
-    const program = `const { Client, sql } = require(${JSON.stringify(BINDING)});
-      try { sql.connect('127.0.0.1:1'); } catch (error) { console.log(error.message); }
-      new Client('127.0.0.1:1').close().then(() => console.log('closed'));`;
-    const { stdout, stderr } = spawnSync(process.execPath, ['-e', program],
-      { env: { ...process.env, RAFTCS_LIBRARY: older }, encoding: 'utf8' });
-    assert.match(stdout, /^SQL needs a newer libraftcs: .* lacks raftcs_sql_\w+\nclosed\n$/,
-      stderr);
-  } finally {
-    fs.rmSync(folder, { recursive: true });
-  }
 });

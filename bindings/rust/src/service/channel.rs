@@ -24,6 +24,7 @@ impl Handle {
         destroy: unsafe extern "C" fn(*mut c_void),
         create: impl FnOnce(&mut *mut c_void, &mut *mut c_void) -> i32,
     ) -> Result<Handle> {
+        crate::error::check_library_version()?;
         let mut raw = null_mut();
         explain(|failure| create(&mut raw, failure))?;
         Ok(Handle(raw, destroy))

@@ -6,6 +6,7 @@ use super::replica::{layout_hash, Fallible, Handler, Replica};
 use super::wire::split_call;
 use super::{default_service, Purpose, Service, Writer};
 use crate::client::c_text;
+use crate::error::check_library_version;
 use crate::{sys, Result};
 use std::any::Any;
 use std::os::raw::c_void;
@@ -114,6 +115,7 @@ pub(crate) fn hello(types: &[ServiceType]) -> Vec<u8> {
 /// Runs this program as a plugin: install it as NAME.run in the plugins directory of each node.
 /// Returns on failure, or when the node no longer needs the process.
 pub fn serve(types: &[ServiceType]) -> Result<()> {
+    check_library_version()?;
     let address = c_text(&std::env::args().nth(1).unwrap_or_default())?;
     let tables: Vec<_> = types.iter().filter_map(ServiceType::sm_type).collect();
     let version = c_text(VERSION)?;

@@ -97,9 +97,9 @@ impl Protocol {
         }
     }
 
-    /// The connection's last row id. None: the library is too old to report it.
-    pub fn last_id(&self) -> Option<i64> {
-        (self.turn.struct_size as usize >= size_of::<sys::SqlTurn>()).then_some(self.turn.last_id)
+    /// The connection's last row id.
+    pub fn last_id(&self) -> i64 {
+        self.turn.last_id
     }
 
     pub fn in_transaction(&self) -> bool {

@@ -140,7 +140,7 @@ impl Session {
 
     pub fn last_id(&mut self) -> i64 {
         self.protocol.saw(self.id_by, 0, sys::SQL_SAW_LAST_ID);
-        self.protocol.last_id().unwrap_or(self.last_id)
+        self.protocol.last_id()
     }
 
     pub fn in_transaction(&self) -> bool {

@@ -57,10 +57,6 @@ impl Transaction {
         self.state().txn.get()
     }
 
-    pub(super) fn has_tasks(&self) -> bool {
-        unsafe { (*self.raw()).struct_size >= super::sys::TXN_WITH_TASKS_BYTES }
-    }
-
     /// False for a missing row or a full push window. Unwinds if the library has failed the call.
     #[track_caller]
     pub(super) fn ask(&self, function: impl FnOnce(*mut Txn) -> i32) -> bool {
@@ -119,9 +115,9 @@ impl Context {
     #[track_caller]
     pub fn capabilities(&self) -> BTreeMap<String, String> {
         let txn = self.transaction.raw();
-        if !self.transaction.has_tasks() || unsafe { (*txn).capabilities.data.is_null() } {
-            let reason = "capabilities are available only in ON_SESSION_START, from release 0.7 \
-                          on. Store those that other methods need in a table";
+        if unsafe { (*txn).capabilities.data.is_null() } {
+            let reason = "capabilities are available only in ON_SESSION_START. Store those that \
+                          other methods need in a table";
             self.transaction.fail(reason.into());
         }
         Value::parse(unsafe { (*txn).capabilities.bytes() }, STATE_DEPTH_MAX)
@@ -188,9 +184,7 @@ pub fn ignore_caller(context: &Context) {
     unsafe {
         let txn = context.transaction.raw();
         (*txn).ignores_caller = 1;
-        if (*txn).struct_size > super::sys::TXN_BYTES_MIN {
-            (*txn).ignores_time = 1;
-        }
+        (*txn).ignores_time = 1;
     }
 }
 
@@ -217,11 +211,6 @@ pub(super) unsafe fn run(
     table_count: usize,
     method: &dyn Fn(&mut Context, &[Value]) -> Answer<Writer>,
 ) -> i32 {
-    if (*txn).struct_size < super::sys::TXN_BYTES_MIN {
-        let reason = "this service needs a libraftcs newer than release 0.5. Upgrade the node, or \
-                      build the service with the Rust binding of 0.5";
-        return ((*txn).fail)(txn, reason.as_ptr(), reason.len());
-    }
     // Earlier code on this thread may have left these.
     findings::take();
     traceback::take_last_panic();

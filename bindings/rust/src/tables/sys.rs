@@ -85,7 +85,6 @@ pub struct Txn {
     pub reply: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
     pub refuse: unsafe extern "C" fn(*mut Txn, i32, Buffer, usize) -> i32,
     pub fail: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
-    // The struct of release 0.5 ends here.
     pub get_row: unsafe extern "C" fn(*mut Txn, u32, Buffer, usize, *mut Row) -> i32,
     pub put_row: unsafe extern "C" fn(*mut Txn, u32, Buffer, usize, Buffer, usize, u64) -> i32,
     pub fetch:
@@ -100,11 +99,6 @@ pub struct Txn {
     pub schedule_value: *const c_void,
     pub capabilities: Packed,
 }
-
-/// The size of a `Txn` of release 0.6, which ends with `ignores_caller`.
-pub const TXN_BYTES_MIN: u32 = 240;
-/// The size of a `Txn` that ends with `capabilities`.
-pub const TXN_WITH_TASKS_BYTES: u32 = 280;
 
 #[repr(C)]
 pub struct TableMethod {

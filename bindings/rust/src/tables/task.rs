@@ -74,9 +74,6 @@ impl Context {
                 type_name::<F>()
             )),
         };
-        if !self.transaction.has_tasks() {
-            self.transaction.fail("tasks need libraftcs 0.7 or later. Upgrade the library".into());
-        }
         let (clock, span) = when.clock_and_span();
         let (name, name_len) = name.map_or((null(), 0), |name| (name.as_ptr(), name.len()));
         self.transaction.ask(|txn| unsafe {

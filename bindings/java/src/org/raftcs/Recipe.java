@@ -161,10 +161,7 @@ final class Recipe {
 
     private static void check(long result) {
         if (result < 0) {
-            Status status = Status.of((int) result);
-            String text =
-                    status == Status.UNSUPPORTED ? "watchers and locks need a newer libraftcs" : "";
-            throw RaftcsException.of(status, Outcome.NOT_APPLIED, text);
+            throw RaftcsException.refusal(Status.of((int) result));
         }
     }
 

@@ -29,11 +29,7 @@ final class WatchSteps implements LiveQuery.Steps {
         number = client.link().use(handle -> Native.watch(
                 handle, service, query, with.timeoutMs(), with.isStale(), with.maxAgeMs(),
                 with.minIndex(), with.declaration(), with.repeats()));
-        if (number == Status.UNSUPPORTED.code()) {
-            throw RaftcsException.of(Status.UNSUPPORTED, Outcome.NOT_APPLIED, with.repeats()
-                    ? "withRepeat needs a libraftcs after release 0.6: upgrade the library"
-                    : "live queries need a libraftcs after release 0.5: upgrade the library");
-        } else if (number < 0) {
+        if (number < 0) {
             throw RaftcsException.refusal(Status.of((int) number));
         }
     }

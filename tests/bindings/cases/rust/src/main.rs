@@ -469,6 +469,7 @@ fn main() {
                     format!("refused {}", error.app_code)
                 }
                 Err(error) => {
+                    eprintln!("{error}");
                     let outcome = OUTCOMES.iter().find(|(outcome, _)| *outcome == error.outcome);
                     format!("error {} {}", error.name(), outcome.unwrap().1)
                 }

@@ -16,7 +16,10 @@ import java.nio.file.StandardCopyOption;
  * there is one.
  */
 final class Library {
-    private static final int OLDEST_MINOR = 10;
+    private static final int OLDEST_MINOR = 9; // a node names its own library for a service
+
+    // With an older library on the system, a client must get the copy in the jar.
+    private static final int OLDEST_MINOR_OF_CLIENTS = 10;
 
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
 
@@ -34,7 +37,9 @@ final class Library {
             delete(joint);
         }
         String named = System.getProperty("raftcs.library", System.getenv("RAFTCS_LIBRARY"));
-        String reason = tryToLoad(named != null ? named : OF_SYSTEM);
+        String reason = named != null
+                ? tryToLoad(named, OLDEST_MINOR)
+                : tryToLoad(OF_SYSTEM, OLDEST_MINOR_OF_CLIENTS);
         if (reason != null && (named != null || !loadOwn())) {
             throw new UnsatisfiedLinkError(
                     reason
@@ -49,7 +54,7 @@ final class Library {
             return false;
         }
         try {
-            String reason = tryToLoad(own.toString());
+            String reason = tryToLoad(own.toString(), OLDEST_MINOR_OF_CLIENTS);
             if (reason != null) {
                 throw new UnsatisfiedLinkError("the one in the jar: " + reason);
             }
@@ -60,7 +65,7 @@ final class Library {
     }
 
     /** Returns null on success, and otherwise the reason why the file cannot be used. */
-    private static String tryToLoad(String file) {
+    private static String tryToLoad(String file, int oldestMinor) {
         byte[][] why = new byte[1][];
         long version = Native.load(Native.text(file), why);
         if (version < 0) {
@@ -68,12 +73,12 @@ final class Library {
         }
         long major = version >> 24;
         long minor = version >> 16 & 255;
-        if (major == Version.MAJOR && minor >= OLDEST_MINOR) {
+        if (major == Version.MAJOR && minor >= oldestMinor) {
             return null;
         }
         return String.format(
                 "%s has version %d.%d, and this needs %d.%d or a later minor",
-                file, major, minor, Version.MAJOR, OLDEST_MINOR);
+                file, major, minor, Version.MAJOR, oldestMinor);
     }
 
     private static String platform() {

@@ -17,9 +17,6 @@ import org.raftcs.internal.Native;
 final class ServerNative {
     static {
         Native.text(""); // loads the libraries
-        if (!isAvailable()) {
-            throw new UnsatisfiedLinkError("this libraftcs cannot run services: upgrade it");
-        }
     }
 
     private ServerNative() {}
@@ -53,8 +50,6 @@ final class ServerNative {
             destroyConfig(config);
         }
     }
-
-    private static native boolean isAvailable();
 
     private static native long createConfig(byte[][] settings);
 

@@ -211,8 +211,8 @@ public final class TableContext {
     public Map<String, String> capabilities() {
         byte[] packed = ServerNative.capabilities(txn());
         if (packed == null) {
-            throw new IllegalStateException("capabilities are available only in onSessionStart,"
-                    + " from release 0.7 on. Store those that other methods need in a table");
+            throw new IllegalStateException("capabilities are available only in onSessionStart."
+                    + " Store those that other methods need in a table");
         }
         Map<String, String> all = new TreeMap<>();
         Decoder.byName(Wire.parse(packed, Wire.CALL_DEPTH_MAX))

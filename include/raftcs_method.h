@@ -17,7 +17,7 @@
  * plugin needs no library. libraftcs exports them too. Link it if you use another compiler, take
  * the address of one of them, or define RAFTCS_NO_INLINE, as a binding generator should.
  *
- * They need a release after 0.5. An older node refuses a plugin that includes this header.
+ * A node that lacks them refuses a plugin that includes this header.
  */
 #ifndef RAFTCS_METHOD_H
 #define RAFTCS_METHOD_H
@@ -36,7 +36,7 @@ RAFTCS_API raftcs_value_t* raftcs_arguments(raftcs_txn_t* txn);
 
 /* Returns the result, for the method to set. It starts as nil if it is optional, and empty if it is
  * a list, set or map. The call fails if any other result is not set. A method that has asked
- * for no handle at all returns nil, as in release 0.5. */
+ * for no handle at all returns nil. */
 RAFTCS_API raftcs_value_t* raftcs_result(raftcs_txn_t* txn);
 
 /* Returns the table with this name, for raftcs_at_str, raftcs_scan, raftcs_count and the like. From
@@ -62,8 +62,8 @@ RAFTCS_API raftcs_status_t raftcs_fail(raftcs_txn_t* txn, const char* reason);
 RAFTCS_API raftcs_status_t raftcs_set_timer(raftcs_txn_t* txn, const char* name, int32_t clock,
                                             int64_t ms);
 
-/* Returns new arguments for the task `task`, as a record for the method to set. This and the next
- * two functions need release 0.7. INVALID_ARGUMENT: the service declares no such task. */
+/* Returns new arguments for the task `task`, as a record for the method to set.
+ * INVALID_ARGUMENT: the service declares no such task. */
 RAFTCS_API raftcs_value_t* raftcs_task(raftcs_txn_t* txn, const char* task);
 
 /* Sets a timer that runs a task once, with a copy of the `arguments` from raftcs_task. It replaces
@@ -102,7 +102,7 @@ RAFTCS_API raftcs_status_t raftcs_push(raftcs_txn_t* txn, uint64_t session,
 
 #define RAFTCS_TEXT_AND_LEN(text) (text), ((text) != NULL ? strlen(text) : 0)
 /* An embedding program can meet an older library at run time. */
-#define RAFTCS_TOO_OLD "raftcs_method.h needs a libraftcs after release 0.5"
+#define RAFTCS_TOO_OLD "raftcs_method.h needs libraftcs 0.9 or later"
 #define RAFTCS_HAS_VALUES(txn)                                                  \
   ((txn) != NULL && ((txn)->struct_size > offsetof(raftcs_txn_t, push_value) || \
                      ((txn)->fail(txn, RAFTCS_TOO_OLD, sizeof RAFTCS_TOO_OLD - 1), 0)))
@@ -299,7 +299,7 @@ RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
 }
 
-/* Release 0.6 lacks these entries. Looking up an impossible field fails the call with that text. */
+/* If the library lacks these entries, looking up an impossible field fails with that text. */
 #define RAFTCS_LISTS_FIELDS(value)                                                              \
   (RAFTCS_IS_HANDLE(value) &&                                                                   \
    (RAFTCS_FUNCTIONS_OF(value)->struct_size > offsetof(raftcs_value_functions_t, field_name) || \

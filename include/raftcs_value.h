@@ -107,11 +107,11 @@ RAFTCS_API const void* raftcs_get_bytes(raftcs_value_t* value, const char* name,
 /* Returns the number of items of a list or set, entries of a map, or rows of a table. Counting the
  * rows under a partial key reads all their keys. */
 RAFTCS_API uint64_t raftcs_count(raftcs_value_t* value, const char* name);
-/* Returns the number of declared fields of a record, or of elements of a tuple. Neither need exist.
- * Since release 0.7. */
+/* Returns the number of declared fields of a record, or of elements of a tuple. Neither need
+ * exist. */
 RAFTCS_API uint64_t raftcs_field_count(raftcs_value_t* value);
 /* Returns the name of a record's field at this position, from 0, and never NULL.
- * NOT_FOUND: the position is not below raftcs_field_count. Since release 0.7. */
+ * NOT_FOUND: the position is not below raftcs_field_count. */
 RAFTCS_API const char* raftcs_field_name(raftcs_value_t* value, uint64_t position);
 
 /* ---- writing ------------------------------------------------------------------------------------

@@ -52,7 +52,7 @@ typedef struct raftcs_value_functions {
   raftcs_value_t* (*at_bool)(raftcs_value_t*, int32_t);
   raftcs_value_t* (*at_nil)(raftcs_value_t*);
   raftcs_value_t* (*find)(raftcs_value_t*);
-  /* Since release 0.7: check struct_size. */
+  /* Check struct_size before you call these. */
   uint64_t (*field_count)(raftcs_value_t*);
   const char* (*field_name)(raftcs_value_t*, uint64_t);
 } raftcs_value_functions_t;

@@ -83,8 +83,7 @@ Result<Value*> MethodValues::capabilities() {
   if (capabilities_ != nullptr) return capabilities_;
   const raftcs_packed_t all = txn_.capabilities;
   if (all.data == nullptr)
-    return {RAFTCS_ERR_BAD_STATE,
-            "only the method session_start has capabilities, on a node of release 0.7 or later"};
+    return {RAFTCS_ERR_BAD_STATE, "only the method session_start has capabilities"};
   capabilities_ = pool_.make_root(kMap, std::make_unique<Root>("capabilities"));
   RCS_TRY(replace(capabilities_, {static_cast<const char*>(all.data), all.len}));
   return capabilities_;

@@ -74,10 +74,9 @@ struct CodeReport {
   bool can_run_commands = false;
   uint64_t unserved = 0;      // the number of services that it could not serve as leader
   std::string other_files{};  // in its plugins directory; the digest does not cover them
-  // The leader's last check that this report satisfies (server/tables/deployer.hpp), or 0. Releases
-  // before 0.8 send none.
+  // The leader's last check that this report satisfies (server/tables/deployer.hpp), or 0.
   std::optional<uint64_t> check{};
-  // If only a drain has made `unserved` kMustNotLead, its real value. From release 0.8.
+  // If only a drain has made `unserved` kMustNotLead, its real value.
   std::optional<uint64_t> unserved_as_last_resort{};
   bool operator==(const CodeReport&) const = default;
 

@@ -243,7 +243,7 @@ void note_move(const std::string& place, const CodeInterface& before, Review* re
                                                     before.has_tuple_in_arguments(label)};
 }
 
-// A rollback takes nil for an omitted argument, as clients of release 0.5 expect.
+// A rollback takes nil for an omitted argument, as clients that send arguments by position expect.
 void check_optionals(const std::string& place, const std::vector<Field>& arguments,
                      const std::string& old_signature, Review* review) {
   for (const Field& argument : arguments) {

@@ -27,7 +27,7 @@ void discard_deferred_start(Overlay* tables, uint64_t session) {
     if (tables->get(key)) tables->set(key, std::nullopt);
 }
 
-// A worker with the library of release 0.6 leaves the row of a session that has ended.
+// Stored tables may still have the row of a session that has ended.
 Bytes resume_start_hooks(const store::Tree& applied, uint64_t bytes_max,
                          const std::function<bool(SessionNum)>& is_open) {
   ByteWriter writes;

@@ -1,8 +1,8 @@
 // scheduled_calls.hpp: timers that run a method of the kind `task`.
 //
 // Such a timer has its call as the value of its row in `due`. So it shares names, limits and pauses
-// with other timers, and the library of release 0.6 can still replace or cancel it. The node never
-// hands it to code that cannot take the call: it sets the timer aside until the code changes.
+// with other timers. The node never hands it to code that cannot take the call: it sets the timer
+// aside until the code changes.
 #pragma once
 
 #include "tables/rows/tasks.hpp"

@@ -32,7 +32,7 @@ constexpr DurationNs kSlowCallNs = 500 * kNsPerMs;
 constexpr std::string_view kTimerRowName = "on_timer", kStartHookRowName = "on_session_start",
                            kEndHookRowName = "on_session_end";
 
-// Workers of releases before 0.8 do not time their calls. A worker starts no call after
+// For a batch whose worker has reported no plausible times. A worker starts no call after
 // kBatchSliceNs, so any longer time belongs to the batch's last call. All calls share the rest.
 void estimate_run_times(std::span<CallResult> results, DurationNs elapsed_ns);
 

@@ -14,7 +14,7 @@ constexpr uint32_t kLevelDigests = 9;
 // Begins a MessagePack extension of 16 bytes, which no argument can be.
 constexpr std::string_view kDigestMark = "\xd8\x02";
 
-// Clients of release 0.4 know only basic types. So a method's arguments and its result have both
+// A client may know only the basic types. So a method's arguments and its result have both
 // forms, and the types inside either of them have only that one.
 enum class Form : uint8_t { basic, formats, both };
 

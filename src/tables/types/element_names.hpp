@@ -2,7 +2,7 @@
 //
 // A record that is a key or an item of a set is stored as a tuple, by position. If two of its
 // fields had the same type and changed places, each would read the other's value. So the schema
-// remembers the names. They are in its doc string, which release 0.5 accepts and ignores.
+// remembers the names. They are in its doc string, which the parser otherwise ignores.
 #pragma once
 
 #include <string>

@@ -22,7 +22,7 @@ class ReadSet {
   void add(std::string low, std::string high);
   void add_key(std::string_view key) { add(std::string(key), std::string(key) + '\0'); }
   Bytes encode();
-  // All keys, unless the bytes are valid: a worker of release 0.5 records none.
+  // All keys, unless the bytes are valid.
   static ReadSet decode(const Bytes& bytes);
 
   // These require a decoded set, whose ranges are sorted and disjoint.

@@ -68,8 +68,8 @@ Status MethodRun::find(uint32_t index, const void* key, size_t key_len, Layout l
   return give_row(*table, {buffers_.stored_key, *stored}, layout, out_row);
 }
 
-// Methods that are written by hand fetch several rows before they read them. Bindings of release
-// 0.5 fetch any number, so the oldest rows go.
+// Methods that are written by hand fetch several rows before they read them. They may fetch any
+// number, so the oldest rows go.
 raftcs_packed_t MethodRun::keep_lent_row() {
   constexpr uint64_t kLentBytesMax = 16 << 20;
   constexpr size_t kLentRowsMax = 100'000;

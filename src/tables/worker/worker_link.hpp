@@ -58,10 +58,10 @@ struct Progress {
   std::atomic<uint64_t> checksum;     // the fingerprint's complement, while a call runs
   std::atomic<uint64_t> late_errors;  // of code that has run outside of a call
   // When each call of the last batch began, and then when the last one ended, on the monotonic
-  // clock. Workers of releases before 0.8 leave these at 0.
+  // clock. The first is 0 until the worker has timed a batch.
   std::array<std::atomic<int64_t>, kBatchCallsMax + 1> began_ns;
 };
-// A node of an earlier release passes a shorter file, of which the whole first page is writable.
+// Whatever the size of the node's file, only its first page is certain to be writable.
 static_assert(sizeof(Progress) <= 4096);
 
 void read_run_times(const Progress& progress, BatchResult* done);

@@ -125,6 +125,8 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_kv_versions ${CMAKE_CURRENT_SOURCE_DIR}/test_kv_versions.py)
     if(TARGET sql)
       rcs_process_suite(process_level_raise ${CMAKE_CURRENT_SOURCE_DIR}/test_level_raise.py)
+      rcs_process_suite(process_released_clusters
+        ${CMAKE_CURRENT_SOURCE_DIR}/test_released_clusters.py)
     endif()
   endif()
   if(TARGET sql)

@@ -100,7 +100,7 @@ class OldServer:
         elif kind == ADMIN:
             yield REPLY, fields[:1] + self.first[REPLY][1:]
         elif kind == KEEP_ALIVE:
-            yield ALIVE, fields[:2]  # the release ignores later fields
+            yield ALIVE, fields[:2] + self.first[ALIVE][2:]
         elif kind == CLOSE:
             yield CLOSED, fields + self.first[CLOSED][1:]
         elif kind == ASK_TOPOLOGY:
@@ -158,10 +158,10 @@ class Mixed(unittest.TestCase):
                                         'client.session_timeout_ms': 1500}).wait_connected(60)
                 store = kv.Kv(client)
                 self.assertEqual((store.put('a', '1'), store.incr('n', 5), store.get('a')),
-                                 (5, 5, b'1'))
+                                 (7, 5, b'1'))
                 self.assertIsNone(store.get('nothing', stale=True))
                 store.watch('a')
-                self.assertEqual(store.put('a', '2'), 8)
+                self.assertEqual(store.put('a', '2'), 10)
                 watched = client.server_requests(60)
                 self.assertEqual([kv.read_change(next(watched)).value for _ in range(2)],
                                  [b'1', b'2'])

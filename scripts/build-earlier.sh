@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# build-earlier.sh: builds the earlier releases from git history, for the mixed-release tests.
+# build-earlier.sh: builds an earlier release from git history, for the mixed-release tests and for
+# the recorders in tests/released.
 #
-#   build-earlier.sh [COMMIT...]     by default all that common.sh lists
+#   build-earlier.sh [COMMIT]     by default the previous release, which common.sh names
 #   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) PYTHONPATH=tests \
 #     tests/process/test_mixed_release.py
 #
-# Prints the directories of the unoptimised, cached builds, separated by colons. Exits with 77 if
-# the checkout lacks a commit, as a shallow clone or a source archive does.
+# Prints the directory of the unoptimised, cached build. Exits with 77 if the checkout lacks the
+# commit, as a shallow clone or a source archive does.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/common.sh
@@ -30,7 +31,7 @@ build_release() (
       -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-DNDEBUG \
       -DRAFTCS_TESTS=OFF -DRAFTCS_INSTALL=OFF -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
       -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON
-    compile "$work/build" raftcs-server raftcs-plugin-host kv sql
+    compile "$work/build" raftcs-server raftcs-plugin-host raftcs-cli kv sql queue counter
   } >&2
 
   mkdir "$work/out"
@@ -49,6 +50,5 @@ build_release() (
   mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
 )
 
-[ $# -gt 0 ] || set -- "${earlier_releases[@]}"
-for each in "$@"; do build_release "$each"; done
-earlier_builds "$@"
+build_release "${1:-$earlier_release}"
+echo "$cache/release-${1:-$earlier_release}"

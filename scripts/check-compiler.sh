@@ -14,4 +14,4 @@ command -v micromamba >/dev/null ||
 [ "$(uname -m)" = x86_64 ] || { echo "the packages are built only for x86-64"; exit 77; }
 conda_environment "$cache/current-compiler" "${package_toolchain[@]}"
 exec python3 -B "$(dirname "$0")/../tests/lint/current_compiler.py" \
-  --toolchain "$cache/current-compiler" --base "${earlier_releases[-1]}" "$@"
+  --toolchain "$cache/current-compiler" --base "$earlier_release" "$@"

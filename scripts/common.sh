@@ -5,19 +5,10 @@
 # Survives a new clone. The files depend on the system's libraries, so each system has a directory.
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
-earlier_releases=(64bdd57 eb4dfb2a 4376bf4c 27b97d5a 383aa8d4 bd2bbeec 061ef2c8)  # oldest first
+earlier_release=061ef2c8  # 0.9, the only earlier release that this one runs with
 # The compiler and the header libraries of the packages, from conda-forge.
 package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
   msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)
-
-# earlier_builds RELEASE...: prints those that are built, as a list for RAFTCS_EARLIER_BUILD.
-earlier_builds() {
-  local release list=
-  for release in "$@"; do
-    [ ! -d "$cache/release-$release" ] || list+=${list:+:}$cache/release-$release
-  done
-  echo "$list"
-}
 
 # configure PRESET DIRECTORY CMAKE_OPTION...: large unity batches and less garbage collection in g++
 # trade memory for time. Warnings are errors only with the compilers that CI uses.

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# earlier-programs.sh: runs the examples and service tests of earlier releases, from git history,
-# with the headers, library and bindings of this checkout.
+# earlier-programs.sh: runs the examples and service tests of the previous release, from git
+# history, with the headers, library and bindings of this checkout.
 #
-#   earlier-programs.sh [--latest] [LANGUAGE...]     by default: c cpp python node go java rust
+#   earlier-programs.sh [LANGUAGE...]     by default: c cpp python node go java rust
 #
 # Exactly the tests in tests/released/outdated_tests.txt must fail. Needs the release build, or the
 # one in RAFTCS_BUILD_DIR. The logs are in build/earlier-programs.
@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.." || exit
 root=$PWD
 build=$(realpath -s "${RAFTCS_BUILD_DIR:-build/release}")
 work=$root/build/earlier-programs
-tree=$work/source  # one path for all releases, so that Go and Rust compile their bindings once
+tree=$work/source
 examples=$tree/examples
 export RAFTCS_BUILD_DIR=$build RAFTCS_LIBRARY=$build/libraftcs.so LD_LIBRARY_PATH=$build \
   PATH=$build/bin:$PATH PKG_CONFIG_PATH=$build/tests/bindings/cases/pkgconfig \
@@ -25,7 +25,7 @@ unset RAFTCS_ENDPOINTS
 flags=(-O0 -fPIC -pthread -I"$root/include" -I"$root/bindings/cpp" -L"$build" -lraftcs)
 passed=0 failed=0
 
-# Reads the output of unittest, node:test, Go, GoogleTest and the releases' own small runners.
+# Reads the output of unittest, node:test, Go, GoogleTest and the release's own small runners.
 failed_tests() {
   sed -nE -e 's/^(FAIL|ERROR): (\w+) \(.*/\2/p' -e 's/^ *not ok [0-9]+ - //p' \
     -e 's/^ *--- FAIL: (\S+).*/\1/p' -e 's/^\[  FAILED  \] (\S+\.[^ ,]+).*/\1/p' \
@@ -35,23 +35,21 @@ failed_tests() {
 
 # check NAME COMMAND...: stops a function at its first failure. A crash is never expected.
 check() {
-  local log=$work/$release-$1.log expected status difference
-  expected=$(sed -n "s/^$release $1 //p" "$root/tests/released/outdated_tests.txt" | sort)
+  local log=$work/$1.log expected status difference
+  expected=$(sed -n "s/^$1 //p" "$root/tests/released/outdated_tests.txt" | sort)
   (set -e; "${@:2}") >"$log" 2>&1 </dev/null
   status=$?
   if difference=$(diff <(grep . <<<"$expected") <(failed_tests "$log")) &&
       [ $status -eq $((${#expected} > 0)) ]; then
     passed=$((passed + 1))
-    echo "passed $release $1${expected:+, except for $(wc -l <<<"$expected") outdated}"
+    echo "passed $1${expected:+, except for $(wc -l <<<"$expected") outdated}"
   else
     failed=$((failed + 1))
-    echo "FAILED $release $1, exit code $status: see $log"
+    echo "FAILED $1, exit code $status: see $log"
     sed -n 's/^>/  fails:/p; s/^</  is listed as outdated, but did not fail:/p' <<<"$difference"
   fi
 }
 
-# path_of FOLDER FILE: up to 0.6, the files of cpp/ and python/ were in tests/tables itself.
-path_of() { if [ -e "$1/$2" ]; then echo "$1/$2"; else echo "$2"; fi; }
 limited() { timeout --foreground 600 "$@"; }
 compile_c() { "${CC:-cc}" "$@" "${flags[@]}"; }
 compile_cpp() { "${CXX:-c++}" -std=c++20 "$@" "${flags[@]}"; }
@@ -87,26 +85,20 @@ c_examples() {
   cd "$examples" || exit
   compile_c embedded_server.c tickets.c
   limited ./a.out data
-  for name in tickets tally bank; do
-    [ ! -e $name.c ] || compile_c -shared -o $name.so $name.c
-  done
+  for name in tickets bank; do compile_c -shared -o $name.so $name.c; done
   raftcs-plugin-check --count 100 ./tickets.so
   start_node ./*.so
   compile_c poll_loop.c
   limited ./a.out "$RAFTCS_ENDPOINTS" <<<ann
   raftcs kv get ann | grep -x 1
-  if [ -e tally.c ]; then invoke tally add ann 5 | grep -x 5; fi
-  if [ -e bank.c ]; then
-    invoke bank open ann 1000
-    invoke bank open bob
-    sed "s|127.0.0.1:7001|$RAFTCS_ENDPOINTS|" bank_client.c | compile_c -x c -
-    limited ./a.out | grep -w 750
-  fi
+  invoke bank open ann 1000
+  invoke bank open bob
+  sed "s|127.0.0.1:7001|$RAFTCS_ENDPOINTS|" bank_client.c | compile_c -x c -
+  limited ./a.out | grep -w 750
 }
 
 test_c() {
   check c_examples c_examples
-  [ -d c ] || return 0  # 0.5 has no harness tests in C
   printf '#include "%s"\n' c/*_test.cpp >all.cpp
   check c_tests run_cpp all.cpp -DIDIOMS_FILE='"idioms.txt"' -lgtest_main -lgtest
 }
@@ -121,12 +113,11 @@ cpp_examples() {
 
 test_cpp() {
   check cpp_examples cpp_examples
-  # From 0.6 on, the tests declare mistakes that were warnings then, and no longer compile.
-  [ "$release" = 4376bf4c ] ||
-    sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static const bool kHasUnstoredMembers = true;/' \
-      -e 's/{{"owner", "holder"}}/{{"holder", "owner"}}/' -e 's/, "misspelt"}/}/' \
-      "$(path_of cpp row_idioms.hpp)" "$(path_of cpp harness_test.cpp)"
-  for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "$(path_of cpp "$file")"; done
+  # The tests declare mistakes that were warnings then, and no longer compile.
+  sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static const bool kHasUnstoredMembers = true;/' \
+    -e 's/{{"owner", "holder"}}/{{"holder", "owner"}}/' -e 's/, "misspelt"}/}/' \
+    cpp/row_idioms.hpp cpp/harness_test.cpp
+  for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "cpp/$file"; done
 }
 
 # Debian's pyzmq, msgpack and pydantic are for Debian's Python.
@@ -139,13 +130,9 @@ test_python() {
   check python_seats seats python3 "$examples/seats/seats.py"
   check python_tally python_tally
   check test_auction.py limited python3 -m unittest discover -s "$examples/auction"
-  # One test of 0.6 needs a lost session to stay lost. By default, its call races with the renewal.
-  [ "$release" != 27b97d5a ] ||
-    sed -i "s/'client.session_timeout_ms': 1000/&, 'client.expiry': 'report'/" test_python_watches.py
   for file in test_python_{types,threads,rows,records,programs,source,pydantic,indexes,watches}.py
   do
-    file=$(path_of python "$file")
-    [ ! -e "$file" ] || check "${file#*/}" limited /usr/bin/python3 "$file"
+    check "$file" limited /usr/bin/python3 "python/$file"
   done
 }
 
@@ -164,8 +151,6 @@ go_tests() {
   # PointersFollowPut is gone, and the model of random programs must keep the old row too.
   sed -i -e 's/\.PointersFollowPut/.PointersKeepOldRow/' \
     -e 's/if row == nil\( || m.PointersKeepOldRow\)\? {/if true {/' ./*_test.go
-  # One test of 0.6 waits forever for a pointer to show the new row.
-  [ "$release" != 27b97d5a ] || sed -i 's/; row.Cents > 0; {/; false; {/' pointers_test.go
   go test -c -vet=off -o tests
   # A panic ends the program, so an outdated test would hide those after it.
   for name in $(./tests -test.list .); do limited ./tests -test.run "^$name\$" || code=1; done
@@ -196,18 +181,11 @@ test_rust() {
     -e 's/test()?;/if catch_unwind(|| test().unwrap()).is_err() { FAILURE }/' \
     -e 's/FAILURE/eprintln!("FAILED {name}"); code = 1;/' \
     -e 's/.*tests passed.*/if code != 0 { std::process::exit(code) }/' rust/runner.rs
-  # In 0.5, declarations_have_defaults_and_docs has a line that needs an internal type to compile.
-  sed -i '/assert_eq!(Misfit::tables(), /d' rust/checks.rs
   check rust_tests limited cargo run --offline --manifest-path rust/Cargo.toml
   check rust_serde limited cargo run --offline --manifest-path rust/serde/Cargo.toml \
     --config rust/debian-crates.toml
 }
 
-releases=("${earlier_releases[@]:2}")  # table services began with the third, 0.5
-if [ "${1-}" = --latest ]; then
-  releases=("${earlier_releases[-1]}")
-  shift
-fi
 [ $# -gt 0 ] || set -- c cpp python node go java rust
 for language; do
   case $language in
@@ -218,20 +196,16 @@ for language; do
   esac
 done
 
-for release in "${releases[@]}"; do
-  cd "$root" || exit
-  if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
-    echo "earlier-programs.sh: this checkout lacks commit $release; run git fetch --unshallow" >&2
-    exit 77
-  fi
-  rm -rf "$tree"
-  mkdir -p "$tree"
-  mapfile -t folders < <(git ls-tree --name-only "$release" \
-    tests/{bindings,process,rig,tables,typed})
-  git archive "$release" docs examples "${folders[@]}" | tar -xmC "$tree" || exit
-  ln -s "$root"/{bindings,include,package.json} "$tree"
-  cd "$tree/tests/tables" || exit
-  for language; do "test_$language"; done
-done
+if ! git cat-file -e "$earlier_release^{commit}" 2>/dev/null; then
+  echo "${0##*/}: this checkout lacks commit $earlier_release; run git fetch --unshallow" >&2
+  exit 77
+fi
+rm -rf "$tree"
+mkdir -p "$tree"
+git archive "$earlier_release" docs examples tests/{bindings,process,rig,tables,typed} |
+  tar -xmC "$tree" || exit
+ln -s "$root"/{bindings,include,package.json} "$tree"
+cd "$tree/tests/tables" || exit
+for language; do "test_$language"; done
 echo "earlier programs: $passed passed, $failed failed"
 [ $failed -eq 0 ]

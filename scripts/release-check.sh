@@ -5,8 +5,7 @@
 #
 #   slow        the tests with the label "release"
 #   sanitizers  ASan and UBSan also on plugins, services in C and the longest unit tests
-#   releases    mixed clusters, clients and plugins of every earlier release
-#   programs    the examples and service tests of releases since 0.5, with the present bindings
+#   programs    the examples and service tests of the previous release, with the present bindings
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
 #   memory      nearly full members survive in memory cgroups; needs root or systemd
 #   compiler    each source changed since the last release, compiled alone by the newest g++
@@ -23,7 +22,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers releases programs procedures memory compiler mutants soak volume
+all_stages=(slow sanitizers programs procedures memory compiler mutants soak volume
   sql-suites packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
@@ -32,14 +31,10 @@ run_stage() {
   case $1 in
     slow) build && scripts/test.sh --stage release-test ;;
     sanitizers) build && scripts/test.sh --stage asan-all ;;
-    releases)
-      local builds
-      build && builds=$(scripts/build-earlier.sh) &&
-        RAFTCS_EARLIER_BUILD=$builds scripts/test.sh --stage earlier-test ;;
     programs) build && scripts/earlier-programs.sh ;;
     procedures)
       local latest
-      build && latest=$(scripts/build-earlier.sh "${earlier_releases[-1]}") &&
+      build && latest=$(scripts/build-earlier.sh) &&
         RAFTCS_EARLIER_BUILD=$latest PYTHONPATH=$PWD/tests \
           python3 -B tests/tables/procedures/follow_manual.py ;;
     memory)

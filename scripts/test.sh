@@ -8,7 +8,7 @@ default_stages=(deps build test)
 full_stages=(full-deps full-build earlier-build full-test)
 sanitizer_stages=(asan-build asan-test tsan-build tsan-test tsan-capi-test)
 all_stages=("${default_stages[@]}" "${full_stages[@]}" "${sanitizer_stages[@]}")
-release_stages=(release-test earlier-test asan-all)  # for release-check.sh
+release_stages=(release-test asan-all)  # for release-check.sh
 
 usage() {
   cat <<EOF
@@ -139,12 +139,12 @@ run_stage() {
     full-deps) scripts/deps.sh full ;;
     full-build) build_full ;;
     earlier-build)  # without git history, its tests report the skip
-      scripts/build-earlier.sh "${earlier_releases[-1]}" || [ $? -eq 77 ] ;;
+      scripts/build-earlier.sh || [ $? -eq 77 ] ;;
     full-test)
-      export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$(earlier_builds "${earlier_releases[-1]}")}
+      [ ! -d "$cache/release-$earlier_release" ] ||
+        export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$cache/release-$earlier_release}
       needs build && build_ahead && run_tests release -j $suites -L '^full$' -LE '^release$' ;;
-    release-test) run_tests release -j $((jobs + 1)) -L '^release$' -LE '^earlier$' ;;
-    earlier-test) run_tests release -j $((jobs + 1)) -L '^earlier$' ;;
+    release-test) run_tests release -j $((jobs + 1)) -L '^release$' ;;
     asan-build) wait; build_asan ;;
     asan-test)
       needs asan-build &&

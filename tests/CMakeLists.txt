@@ -164,19 +164,15 @@ rcs_default_tier(
   DIRECTORIES abi capi fixtures history plugin sim support
   # An end-to-end test of each main feature. They may need only C++ and Python's standard library.
   TESTS process_backup process_command_names process_gateway_protocol process_keys process_locks
-    process_membership process_plugins process_queue process_reads process_released process_rolling
-    process_sql_command process_state_files process_upgrade process_witness
+    process_membership process_plugins process_queue process_reads process_released
+    process_released_clusters process_rolling process_sql_command process_state_files
+    process_upgrade process_witness
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
     typed_cluster_cpp tables_methods tables_c
   TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
   EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench plugin_check_sql
-  # These use builds of earlier releases. CI has only the latest one.
-  EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
-    tables_program_library tables_python_04 tables_quota_earlier tables_plugins_node
-    tables_http_cache tables_feed_resume_Rollback
-  # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
-  RELEASE tables_python_04 tables_quota_earlier tables_feed_resume_Rollback
-    plugin_check_sql tidy_headers
+  # Only scripts/release-check.sh runs these. They are slow and rarely fail.
+  RELEASE plugin_check_sql tidy_headers
     install_client_alone install_debian install_from_source install_other_flags
     bindings.go.package bindings.node.package bindings.python.package bindings.rust.package
     bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql

@@ -78,28 +78,6 @@ class Packages(unittest.TestCase):
             self.assertIn(f'C extension: {status},', python_status(target))
 
     @unittest.skipUnless(HAS_PYTHON_HEADERS, 'needs libpython3-dev')
-    def test_a_zipapp_of_a_project_made_by_0_7_can_include_the_package(self) -> None:
-        def build(project: Path) -> Path:
-            shutil.copytree(ROOT / 'bindings/python', project / 'raftcs',
-                            ignore=shutil.ignore_patterns('build', '__pycache__'))
-            (project / 'requirements.txt').write_text('./raftcs')
-            (project / 'app').mkdir()
-            (project / 'app/service.py').write_text(
-                'def main():\n    import raftcs\n    print(raftcs.__file__)\n')
-            script = (ROOT / 'tests/released/383aa8d4/build.py.in').read_text()
-            (project / 'build.py').write_text(script.replace('%name%', 'shop'))
-            # pip takes the value 0 to turn build isolation off.
-            run('env', 'CFLAGS=-O0', 'PIP_NO_INDEX=1', 'PIP_NO_BUILD_ISOLATION=0',
-                '/usr/bin/python3', project / 'build.py')
-            return project / 'plugins/shop.run'
-
-        first, second = build(self.folder / 'first'), build(self.folder / 'second')
-        self.assertEqual(first.read_bytes(), second.read_bytes())
-        self.assertEqual(
-            run('env', '-i', f'RAFTCS_LIBRARY={BUILD}/libraftcs.so', '/usr/bin/python3', first),
-            f'{first}/site-packages/raftcs/__init__.py\n')
-
-    @unittest.skipUnless(HAS_PYTHON_HEADERS, 'needs libpython3-dev')
     def test_the_debian_package_has_the_extension(self) -> None:
         install('python', self.folder)
         self.assertIn('C extension: in use,',

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades a cluster of each earlier release node by node and rolls it back, while clients of
+"""Upgrades a cluster of the previous release node by node and rolls it back, while clients of
 both releases write to kv, SQL and a user's plugin. Every command is applied exactly once."""
 import json
 import os
@@ -13,14 +13,12 @@ import unittest
 from rig import members, support
 
 HERE = pathlib.Path(__file__).resolve().parent
+BUILDS = {'earlier': pathlib.Path(support.EARLIER_BUILD), 'current': pathlib.Path(support.BUILD)}
 ROUNDS_PER_STEP = 5
 # A replica that repairs itself leaves no trace in the final state, only in the server's log.
 DIVERGED = re.compile('diverged|otherwise than')
 SETTINGS = ('snapshot.entries=100', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
             'raft.election_timeout_ms=1000')
-DIVERGENCE_FILES = {  # the samples of unit/server/decoupled/divergence_record_test.cpp
-    'differs': '1042 1 77\n crc32c 3075822998\n',
-    'votes': 'own 1042 1 77 3 88 1050\nmajority 900 0 66 2\nown 0 0 0 0 0 3429912981\n'}
 TRANSACTIONS = """
 import sys
 from raftcs import sql
@@ -47,8 +45,7 @@ import sys, raftcs
 from raftcs.msgpack import pack, unpack
 with raftcs.Client(sys.argv[1]) as client:
     assert unpack(client.submit('tally', pack(['add', 'a', 2])).data) == 2
-    if sys.argv[2] != '0.3':  # which has no typed client
-        assert client.service('tally').add('a') == 3
+    assert client.service('tally').add('a') == 3
 """
 
 
@@ -83,17 +80,15 @@ class Load:
 
 
 class MixedRelease(unittest.TestCase):
-    builds: dict[str, pathlib.Path]  # see load_tests
-
     def install(self, node: int, release: str) -> None:
         """Replaces a stopped node's programs and built-in plugins. The user's plugin stays."""
         plugins = pathlib.Path(self.cluster.folder, f'plugins-{node}')
         plugins.mkdir(exist_ok=True)
-        shutil.copy(self.builds['earlier'] / 'sum.so', plugins)
+        shutil.copy(BUILDS['earlier'] / 'sum.so', plugins)
         for name in ('kv.so', 'sql.so'):
-            shutil.copy(self.builds[release] / 'plugins-out' / name, plugins)
+            shutil.copy(BUILDS[release] / 'plugins-out' / name, plugins)
         arguments = self.cluster.servers[node].arguments
-        arguments[len(support.WITH_US)] = str(self.builds[release] / 'bin/raftcs-server')
+        arguments[len(support.WITH_US)] = str(BUILDS[release] / 'bin/raftcs-server')
         arguments[arguments.index('--plugins') + 1] = str(plugins)
 
     def make_progress(self) -> None:
@@ -137,10 +132,10 @@ class MixedRelease(unittest.TestCase):
         with cluster:
             support.wait_until(lambda: 'sql' in cluster.cli('service', 'list').stdout, 'services')
             self.loads = {}
-            for release in self.builds:
+            for release in BUILDS:
                 cluster.must('service', 'create', release, 'org.test.sum')
                 cluster.must('sql', f'create table {release}_rows(filler)')
-                self.loads[release] = Load(cluster, release, self.builds[release])
+                self.loads[release] = Load(cluster, release, BUILDS[release])
                 self.addCleanup(self.loads[release].kill)
             self.make_progress()
             self.roll('current')
@@ -166,7 +161,7 @@ class MixedRelease(unittest.TestCase):
                 cluster.must('sql', 'create table t(id integer primary key autoincrement, v)')
                 subprocess.run(
                     [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
-                    timeout=60, env=client_environment(self.builds[client]))
+                    timeout=60, env=client_environment(BUILDS[client]))
 
     def test_an_sql_client_reads_the_stored_replies_of_the_other_release(self) -> None:
         cluster = self.cluster = support.Cluster(1)
@@ -177,139 +172,50 @@ class MixedRelease(unittest.TestCase):
             for client, row in (('current', 1), ('earlier', 1), ('earlier', 2), ('current', 2)):
                 subprocess.run(
                     [sys.executable, '-B', '-c', KEYED_WRITES, cluster.endpoints, str(row)],
-                    check=True, timeout=60, env=client_environment(self.builds[client]))
+                    check=True, timeout=60, env=client_environment(BUILDS[client]))
 
-    def test_a_table_service_needs_its_level_and_serves_earlier_clients(self) -> None:
+    def test_a_table_service_serves_earlier_clients(self) -> None:
         cluster = self.cluster = support.Cluster(1)
         self.install(1, 'earlier')
         with cluster:
             cluster.must('kv', 'put', 'key', 'value')
-            release, level = support.release_of(self.builds['earlier'])
             self.assertEqual(cluster.servers[1].stop(), 0)
             self.install(1, 'current')
             shutil.copy(pathlib.Path(support.BUILD, 'tests/tables/tables_tally.so'),
                         pathlib.Path(cluster.folder, 'plugins-1'))
             cluster.servers[1].start()
-            create = ('service', 'create', 'tally', 'org.example.tally')
-            if level < 7:
-                self.assertIn('needs level 7', cluster.cli(*create).stderr)
-                cluster.must('level', 'raise')
-            cluster.must(*create)
-            subprocess.run([sys.executable, '-B', '-c', TABLE_CALL, cluster.endpoints, release],
-                           check=True, timeout=60, env=client_environment(self.builds['earlier']))
+            cluster.must('service', 'create', 'tally', 'org.example.tally')
+            subprocess.run([sys.executable, '-B', '-c', TABLE_CALL, cluster.endpoints],
+                           check=True, timeout=60, env=client_environment(BUILDS['earlier']))
 
     def test_the_current_kv_expires_keys_in_an_earlier_server(self) -> None:
         cluster = support.Cluster(1)
         arguments = cluster.servers[1].arguments
-        arguments[len(support.WITH_US)] = str(self.builds['earlier'] / 'bin/raftcs-server')
+        arguments[len(support.WITH_US)] = str(BUILDS['earlier'] / 'bin/raftcs-server')
         with cluster:
             cluster.must('call', 'kv', '--json', '["put", "key", "value", false, 1]')
             support.wait_until(lambda: cluster.cli('kv', 'get', 'key').returncode == 1, 'expiry')
             cluster.must('kv', 'put', 'key', 'value')
-
-    def test_an_earlier_release_reads_files_with_a_checksum(self) -> None:
-        cluster = self.cluster = support.Cluster(1)
-        self.install(1, 'earlier')
-        with cluster:
-            support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
-            for release in ('current', 'earlier'):
-                self.assertEqual(cluster.servers[1].stop(), 0)
-                self.install(1, release)
-                for record in pathlib.Path(cluster.folder, 'node-1').glob('files-*-library'):
-                    self.assertIn(' crc32c ', record.read_text())
-                    for name, text in DIVERGENCE_FILES.items():
-                        record.with_name(record.name.replace('library', name)).write_text(text)
-                cluster.servers[1].start()
-                cluster.must('sql', f'create table {release}_rows(a)')
-            self.assertEqual(len(list(pathlib.Path(cluster.folder).glob('*/files-*-votes'))), 1)
-            self.assertEqual(self.status(1)['health'], 'ok')
 
     def test_an_earlier_release_cannot_vote_above_its_feature_level(self) -> None:
         with members.Members(2, ['raft.election_timeout_ms=5000']) as cluster:
             cluster.found()
             cluster.must('kv', 'put', 'key', 'value')
             server = cluster.servers[2] = cluster.server(2, '--join', cluster.client[1])
-            program = self.builds['earlier'] / 'bin/raftcs-server'
+            program = BUILDS['earlier'] / 'bin/raftcs-server'
             server.arguments[len(support.WITH_US)] = str(program)
             server.start()
             cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
-            _, highest = support.release_of(self.builds['earlier'])
-            if cluster.status(1)['level'] > highest:
+            if cluster.status(1)['level'] > support.EARLIER_LEVEL:
                 refused = cluster.cli('member', 'promote', 2, '--wait')
-                self.assertIn(f'feature level {highest}', refused.stderr)
+                self.assertIn(f'feature level {support.EARLIER_LEVEL}', refused.stderr)
                 self.assertEqual(cluster.roles()[2], 'learner')
                 server.stop()
                 cluster.start_joining(2)
             cluster.must('member', 'promote', 2, '--wait')
 
-
-class PluginHostOf08(unittest.TestCase):
-    build: pathlib.Path
-
-    def test_state_files_at_level_11_ask_for_its_upgrade(self) -> None:
-        with members.Members(1, ['plugins.isolated=sql.so']) as cluster:
-            support.plugins_only(cluster.plugins, ['sql.so'])
-            cluster.found(late=1)
-            server = cluster.servers[1]
-            server.arguments[len(support.WITH_US)] = shutil.copy(support.SERVER, cluster.folder)
-            host = pathlib.Path(cluster.folder, 'raftcs-plugin-host')
-            host.symlink_to(self.build / 'bin' / host.name)
-            server.start().says(f'{host} is too old', 'Upgrade that program')
-            server.stop()
-            host.unlink()
-            host.symlink_to(pathlib.Path(support.BUILD, 'bin', host.name))
-            server.start()
-            cluster.must('sql', 'create table t(v)')
-
-
-class StateFilesOf08(unittest.TestCase):
-    build: pathlib.Path
-
-    def test_a_new_member_replays_no_refusal_from_before_the_raise(self) -> None:
-        with members.Members(2, ['snapshot.trailing_entries=1']) as cluster:
-            shutil.copy(pathlib.Path(support.BUILD, 'plugins-hostile/rotating.so'), cluster.plugins)
-            cluster.found(late=1)
-            server = cluster.servers[1]
-            server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
-            server.start()
-            self.assertEqual(cluster.must('call', 'rotating', '600').stdout.strip(), '0')
-            cluster.must('service', 'drop', 'starts', '--yes')  # the plugin's faulty type
-            server.stop()  # Its checkpoint has the removed names, but a transfer omits them.
-            server.arguments[len(support.WITH_US)] = support.SERVER
-            server.start()
-            self.assertEqual(cluster.must('call', 'rotating', '500').stdout.strip(), '77')
-            before = cluster.status(1)['snapshot_index']
-            cluster.must('level', 'raise')
-            cluster.wait('a snapshot', lambda: cluster.status(1)['snapshot_index'] > before, 20)
-            cluster.add_voter(2)
-            self.assertEqual(cluster.must('call', 'rotating', '1100').stdout.strip(), '0')
-            cluster.must('status', '--converged')
-
-
-class WitnessOf08(unittest.TestCase):
-    build: pathlib.Path
-
-    def test_the_leader_may_be_lost_while_a_lease_is_set(self) -> None:
-        with members.Members(3) as cluster:
-            cluster.found((1, 2))
-            cluster.must('kv', 'put', 'key', 'before', timeout_ms=60000)
-            cluster.must('leader', 'lease', '200ms')
-            server = cluster.servers[3] = cluster.server(3, '--join', cluster.endpoints(),
-                                                         '--witness')
-            server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
-            server.start()
-            cluster.must('member', 'add', 3, cluster.peer[3], cluster.client[3], '--witness')
-            cluster.wait('any one may be lost',
-                         lambda: 'any one may be lost' in cluster.cli('status', '--check').stdout)
-            cluster.servers[cluster.leader()].kill()
-            cluster.must('kv', 'put', 'key', 'after', timeout_ms=60000)
-
-
-class EarlierLeader(unittest.TestCase):
-    build: pathlib.Path
-
     def test_a_raise_names_the_members_that_hold_it_back(self) -> None:
-        level = support.release_of(self.build)[1]
+        level = support.EARLIER_LEVEL
         with members.Members(2) as cluster:
             def expect_refusal() -> None:
                 refused = cluster.cli('level', 'raise')
@@ -319,7 +225,7 @@ class EarlierLeader(unittest.TestCase):
 
             cluster.found(late=1)
             server = cluster.servers[1]
-            server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
+            server.arguments[len(support.WITH_US)] = str(BUILDS['earlier'] / 'bin/raftcs-server')
             server.start()
             cluster.must('kv', 'put', 'key', 'value', timeout_ms=60000)
             expect_refusal()
@@ -327,21 +233,6 @@ class EarlierLeader(unittest.TestCase):
             cluster.wait('node 1 to lead', lambda: cluster.leader() == 1 or
                          cluster.cli('leader', 'transfer', 1).returncode == 0)
             expect_refusal()
-
-
-def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
-    """Runs the tests once for each earlier release. Select some with -k, such as -k eb4dfb2a."""
-    suite = unittest.TestSuite()
-    for earlier in map(pathlib.Path, support.EARLIER_BUILDS):
-        builds = {'earlier': earlier, 'current': pathlib.Path(support.BUILD)}
-        case = type(earlier.name, (MixedRelease,), {'builds': builds})
-        suite.addTests(loader.loadTestsFromTestCase(case))
-        bases = {'0.8': (PluginHostOf08, StateFilesOf08, WitnessOf08, EarlierLeader),
-                 '0.9': (EarlierLeader,)}
-        for base in bases.get(support.release_of(earlier)[0], ()):
-            case = type(earlier.name, (base,), {'build': earlier})
-            suite.addTests(loader.loadTestsFromTestCase(case))
-    return suite
 
 
 if __name__ == '__main__':

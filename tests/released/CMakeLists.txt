@@ -1,15 +1,14 @@
-# Programs and plugins of released versions, built twice: with the headers they were written for, as a
-# binary that users have, and with the present ones. Not with sanitizers, whose runtime a plain
-# program would not have loaded first.
+# Programs and plugins that were written for a release, built with the present headers. Not with
+# sanitizers, whose runtime a plain program would not have loaded first.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 if(NOT TARGET raftcs-server OR NOT TARGET raftcs-cli OR NOT TARGET kv OR RAFTCS_SANITIZE)
   return()
 endif()
 
-function(rcs_released release headers include)
+function(rcs_released release)
   set(source ${CMAKE_CURRENT_SOURCE_DIR}/${release})
-  set(out ${PROJECT_BINARY_DIR}/released/${release}/${headers})
-  set(program released_${release}_${headers})
+  set(out ${PROJECT_BINARY_DIR}/released/${release})
+  set(program released_${release})
   add_executable(${program} ${source}/program.c ${source}/machine.c)
   target_link_libraries(${program} PRIVATE $<TARGET_FILE:raftcs>)
   add_dependencies(${program} raftcs)
@@ -23,7 +22,7 @@ function(rcs_released release headers include)
   set_target_properties(${program}_text ${program}_notes PROPERTIES PREFIX ""
     LIBRARY_OUTPUT_DIRECTORY ${out}/plugins)
   foreach(target ${program} ${program}_text ${program}_notes)
-    target_include_directories(${target} PRIVATE ${include})
+    target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/include)
   endforeach()
 endfunction()
 
@@ -31,8 +30,7 @@ file(GLOB releases RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS
   ${CMAKE_CURRENT_SOURCE_DIR}/*/program.c)
 foreach(program ${releases})
   get_filename_component(release ${program} DIRECTORY)
-  rcs_released(${release} old ${CMAKE_CURRENT_SOURCE_DIR}/${release}/include)
-  rcs_released(${release} present ${PROJECT_SOURCE_DIR}/include)
+  rcs_released(${release})
 endforeach()
 
 foreach(name programs frames)

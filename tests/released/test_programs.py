@@ -33,10 +33,9 @@ class Released(unittest.TestCase):
     def test_programs_in_c_with_their_plugins(self):
         for release in RELEASES:
             built = os.path.join(support.BUILD, 'released', os.path.basename(release))
-            for headers in ('old', 'present'):
-                with self.subTest(release=release, headers=headers):
-                    self.run_program(os.path.join(built, headers, 'program'), 'DIRECTORY',
-                                     os.path.join(built, headers, 'plugins', 'text.so'))
+            with self.subTest(release=release):
+                self.run_program(os.path.join(built, 'program'), 'DIRECTORY',
+                                 os.path.join(built, 'plugins', 'text.so'))
 
     def test_programs_in_python(self):
         plugins = support.plugins_only(os.path.join(self.folder, 'plugins'), interface.PLUGINS)
@@ -56,7 +55,7 @@ class Released(unittest.TestCase):
                 self.assertEqual(list(interface.losses(recorded, present)), [])
 
     def test_a_removed_part_of_the_interface_is_detected(self):
-        with open(os.path.join(RELEASES[0], 'interface.json'), encoding='utf-8') as f:
+        with open(INTERFACES[0], encoding='utf-8') as f:
             text = f.read()
         for whole, less in (('"--stale": false', '"--stal": false'), ('"leader_address"', '"leader_a"'),
                             ('"KEY", "[VALUE]"', '"KEY", "VALUE"'), ('"exit": 4', '"exit": 1'),

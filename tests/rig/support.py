@@ -24,22 +24,13 @@ BUILD = os.path.abspath(BUILD)
 SERVER = os.path.join(BUILD, 'bin', 'raftcs-server')
 CLI = os.path.join(BUILD, 'bin', 'raftcs')
 PLUGINS = os.path.join(BUILD, 'plugins-out')
-EARLIER_BUILDS = os.environ.get('RAFTCS_EARLIER_BUILD', '').split(':')  # oldest first
-EARLIER_BUILD = EARLIER_BUILDS[0]
-NO_EARLIER_BUILD = ('needs earlier releases in RAFTCS_EARLIER_BUILD; scripts/build-earlier.sh '
-                    'builds them if the checkout has git history')
-# The version and highest feature level of each. Release 0.6 reports itself as 0.5.
-RELEASES = {'64bdd57': ('0.3', 5), 'eb4dfb2a': ('0.4', 6), '4376bf4c': ('0.5', 7),
-            '27b97d5a': ('0.6', 8), '383aa8d4': ('0.7', 9), 'bd2bbeec': ('0.8', 10),
-            '061ef2c8': ('0.9', 11)}
+EARLIER_BUILD = os.environ.get('RAFTCS_EARLIER_BUILD', '')
+NO_EARLIER_BUILD = ('needs the previous release in RAFTCS_EARLIER_BUILD; scripts/build-earlier.sh '
+                    'builds it if the checkout has git history')
+EARLIER_LEVEL = 11  # its highest feature level
 LAST_LINES = 8
 # A test that is ended by force takes its servers along.
 WITH_US = ['setpriv', '--pdeathsig', 'KILL'] if shutil.which('setpriv') else []
-
-
-def release_of(build):
-    """The version and highest feature level of one of EARLIER_BUILDS."""
-    return RELEASES[str(build).rsplit('-', 1)[1]]
 
 
 def plugins_only(folder, names=('kv.so',)):

@@ -1,11 +1,7 @@
-"""The memory quota of tables, on real nodes and under real resource limits.
-
-With the argument "earlier", the workers load the library of release 0.5.
-"""
+"""The memory quota of tables, on real nodes and under real resource limits."""
 import json
 import re
 import resource
-import sys
 import tarfile
 import unittest
 import urllib.request
@@ -15,8 +11,6 @@ from pathlib import Path
 from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
 MIB = 1 << 20
-EARLIER = sys.argv[1:] == ['earlier']
-RELEASE = next((each for each in support.EARLIER_BUILDS if each.endswith('4376bf4c')), None)
 SOURCE = '''
     @raftcs.service('org.test.NAME')
     class Service:
@@ -66,10 +60,6 @@ class QuotaCluster(TableCluster):
 
     def deploy(self, name, source):
         code = program(source.replace('NAME', name).replace('RUNS', str(self.runs)))
-        if EARLIER:
-            prelude = (f'import sys\nsys.path.insert(0, "{RELEASE}/python")\n'
-                       f'os.environ["RAFTCS_LIBRARY"] = "{RELEASE}/libraftcs.so"\nimport raftcs')
-            code = code.replace(b'import raftcs', prelude.encode())
         for node in self.client:
             self.install(node, f'{name}.run', code)
 
@@ -277,7 +267,4 @@ class Size(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if EARLIER and RELEASE is None:
-        print('skipped: RAFTCS_EARLIER_BUILD names no build of 4376bf4c')
-        sys.exit(77)
-    unittest.main(argv=[sys.argv[0], 'Enforcement'] if EARLIER else None)
+    unittest.main()

@@ -146,9 +146,9 @@ class Plugins(unittest.TestCase):
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_a_harness_and_a_worker_run_on_an_earlier_library(self) -> None:
-        build = next(each for each in support.EARLIER_BUILDS if support.release_of(each)[1] >= 8)
         with TableCluster(1) as cluster:
-            cluster.install(1, 'older.run', OLDER.replace('BUILD', build).encode())
+            cluster.install(1, 'older.run',
+                            OLDER.replace('BUILD', support.EARLIER_BUILD).encode())
             older = start(cluster, 'commonjs', ()).service('older')
             support.wait_until(lambda: any(each['name'] == 'older' for each in
                                            cluster.status(1).get('services', [])), 'the service')

@@ -4,7 +4,6 @@ import random
 import re
 import unittest
 import urllib.request
-from pathlib import Path
 from typing import Any
 
 from rig.table_cluster import TableCluster, program, support
@@ -155,15 +154,12 @@ class Cache(unittest.TestCase):
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_a_program_with_an_earlier_library(self) -> None:
-        releases = [each for each in support.EARLIER_BUILDS if Path(each, 'bank.so').exists()]
-        self.assertTrue(releases)
-        for release, gateway in [(each, self.warm_gateway()) for each in releases]:
-            prelude = (f'import sys\nsys.path.insert(0, "{release}/python")\n'
-                       f'os.environ["RAFTCS_LIBRARY"] = "{release}/libraftcs.so"\nimport raftcs')
-            self.deploy(NEW.replace(b'import raftcs', prelude.encode()))
-            self.assertEqual(call(gateway, 'moved', MOVED), 2)
-            self.assertEqual(b'digest' in gateway.ask('GET', '/v1/services/app').body,
-                             support.release_of(release)[1] >= 9)
+        release, gateway = support.EARLIER_BUILD, self.warm_gateway()
+        prelude = (f'import sys\nsys.path.insert(0, "{release}/python")\n'
+                   f'os.environ["RAFTCS_LIBRARY"] = "{release}/libraftcs.so"\nimport raftcs')
+        self.deploy(NEW.replace(b'import raftcs', prelude.encode()))
+        self.assertEqual(call(gateway, 'moved', MOVED), 2)
+        self.assertIn(b'digest', gateway.ask('GET', '/v1/services/app').body)
 
 
 if __name__ == '__main__':

@@ -116,7 +116,7 @@ class Users(unittest.TestCase):
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_kv_works_on_a_server_of_the_last_release(self) -> None:
-        release = Path(support.EARLIER_BUILDS[-1])
+        release = Path(support.EARLIER_BUILD)
         keys = ['--key', self.files / 'plain.key', '--server-key', self.files / 'node.pub']
         ann = {'Authorization': f'Bearer {token_of("ann")}'}
         for settings, options in ([], []), (self.cluster.settings, keys):

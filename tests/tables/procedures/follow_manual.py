@@ -124,7 +124,7 @@ class SecuredCluster(Procedures):
         use_keys = self.make_keys()
         for node in (1, 2, 3):
             self.site.give_key(node, f'node{node}')
-            self.site.releases[node] = support.EARLIER_BUILDS[-1]
+            self.site.releases[node] = support.EARLIER_BUILD
         self.site.bootstrap()
         self.site.shell(use_keys)
         self.fill('fifth')

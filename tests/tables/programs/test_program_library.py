@@ -10,7 +10,7 @@ from pathlib import Path
 from tables.programs.worker import hello_of
 from rig.table_cluster import BUILD, ROOT, support
 
-RELEASE = next((Path(x) for x in support.EARLIER_BUILDS if Path(x, 'bank.py').exists() and x), None)
+RELEASE = Path(support.EARLIER_BUILD)
 NATIVE = '''
 #include <raftcs.h>
 #include <raftcs_tables.h>
@@ -56,7 +56,7 @@ class Library(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if RELEASE is None:
+    if not support.EARLIER_BUILD:
         print('skipped:', support.NO_EARLIER_BUILD)
         sys.exit(77)
     unittest.main()

@@ -2,25 +2,16 @@
 import json
 import os
 import shutil
-import sys
-import tarfile
 import unittest
 from pathlib import Path
 
 from rig.table_cluster import ROOT, support
-from test_tool_feed import Case, bank, select, start_bank
+from test_tool_feed import Case, select, start_bank
 
 from process.test_lost_end import accept_loss, current_segment
 
-RELEASES = [Path(each) for each in support.EARLIER_BUILDS
-            if each and support.release_of(each)[1] == 10]
 
-
-def feed_id(position):
-    return position.split(':')[0]
-
-
-class Losses(Case):
+class LostTransactions(Case):
     def transfer(self, count, source, target):
         service = self.cluster.connect().service('bank')
         for _ in range(count):
@@ -38,8 +29,6 @@ class Losses(Case):
         os.truncate(path, end)
         accept_loss(server)
 
-
-class LostTransactions(Losses):
     def test_readers_notice_a_truncated_log(self):
         start_bank(self.cluster)
         self.feed('--keep', '1MiB')
@@ -101,36 +90,6 @@ class LostTransactions(Losses):
         self.refused(5, 'another change feed', 'table', 'follow', 'bank', '--from', seen)
         self.start('copy', self.file, '--follow').says('new change feed')
         self.await_equal_copy()
-
-
-class Rollback(Losses):
-    def start_server(self, build):
-        shutil.copy(build / 'plugins-out/kv.so', self.cluster.folder_of(1))
-        server = self.cluster.servers[1]
-        server.arguments[len(support.WITH_US)] = str(build / 'bin/raftcs-server')
-        return server.start()
-
-    def test_release_0_8_continues_a_feed_that_was_renewed_at_level_10(self):
-        with tarfile.open(ROOT / 'tests/released/tables/feed/level-10.tar.xz') as tar:
-            tar.extractall(self.cluster.folder)
-        self.cluster.install(1, 'bank.run', bank())
-        self.cluster.found((1,))
-        old = self.feed()['position']
-        self.stop_and_lose(lambda: self.table('delete', 'accounts', 4))
-        del self.cluster.servers[1].start().arguments[-2:]  # 0.8 lacks storage.accept_loss
-        renewed = self.feed()['position']
-        self.assertNotEqual(feed_id(renewed), feed_id(old))
-        self.assertEqual(self.cluster.status(1)['level'], 10)
-        self.table('delete', 'accounts', 5)
-        self.cluster.servers[1].kill()
-
-        # Release 0.8 also starts before a renewal has ended, and leaves it to the next upgrade.
-        Path(self.cluster.data(1), 'stale-feeds').touch()
-        server = self.start_server(RELEASES[0])
-        self.assertEqual(self.start('follow', '--from', renewed).changes(1)[0]['key'], 5)
-        server.stop()
-        self.start_server(Path(support.BUILD))
-        self.assertNotIn(feed_id(self.feed()['position']), map(feed_id, (old, renewed)))
 
 
 class QuietTable(Case):
@@ -198,7 +157,4 @@ class QuietTable(Case):
 
 
 if __name__ == '__main__':
-    if sys.argv[1:] == ['Rollback'] and not RELEASES:
-        print('skipped:', support.NO_EARLIER_BUILD)
-        sys.exit(77)
-    unittest.main(defaultTest=['LostTransactions', 'QuietTable'])
+    unittest.main()

@@ -1,4 +1,4 @@
-"""Upgrades a cluster with table data from each earlier release that has table services.
+"""Upgrades a cluster with table data from the previous release.
 
 Two banks of that release are never rebuilt: a plugin compiled with its headers, and a Python
 program on its library. Each acknowledged transfer is stored once, and timers fire.
@@ -11,12 +11,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from rig.table_cluster import BUILD, BUILT, TableCluster, program, raftcs, support
+from rig.table_cluster import BUILD, BUILT, TableCluster, raftcs, support
 
 from raftcs.msgpack import pack, unpack
 
-RELEASES = [Path(each) for each in support.EARLIER_BUILDS if Path(each, 'bank.so').exists()]
-LEVELS = {release: support.release_of(release)[1] for release in RELEASES}
+RELEASE = Path(support.EARLIER_BUILD)
 BANKS = ('bank', 'pybank')
 NODES = (1, 2, 3)
 CENTS = 1_000_000
@@ -47,19 +46,18 @@ def call(send, bank, *words):
 
 class MixedRelease(unittest.TestCase):
     def test_upgrade_roll_back_and_raise_the_level(self):
-        for self.release in RELEASES:
-            with self.subTest(self.release.name), TableCluster(3, SETTINGS) as self.cluster:
-                self.found()
-                self.under_load(self.upgrade)
+        with TableCluster(3, SETTINGS) as self.cluster:
+            self.found()
+            self.under_load(self.upgrade)
 
     def found(self):
         cluster = self.cluster
         members = ','.join(f'{n}=tcp://{cluster.peer[n]}/tcp://{cluster.client[n]}' for n in NODES)
         for node in NODES:
-            cluster.install(node, 'bank.so', (self.release / 'bank.so').read_bytes())
-            cluster.install(node, 'pybank.run', python_bank(self.release))
+            cluster.install(node, 'bank.so', (RELEASE / 'bank.so').read_bytes())
+            cluster.install(node, 'pybank.run', python_bank(RELEASE))
             cluster.servers[node] = cluster.server(node, '--cluster', members)
-            self.start(node, self.release)
+            self.start(node, RELEASE)
         cluster.in_cluster = set(NODES)
         cluster.wait('the banks', lambda: set(BANKS) <= set(
             cluster.cli('service', 'list').stdout.split()))
@@ -82,16 +80,7 @@ class MixedRelease(unittest.TestCase):
             with self.assertRaises(raftcs.errors.Misuse):
                 self.client.submit(bank, pack(['open', name, 1]), name=name)
 
-    def share_the_quota(self):
-        """The fixed limits of a cluster from below level 9 stay until an admin sets the quota."""
-        quota = self.client.admin('table_quota')
-        self.assertEqual(quota['shared'], LEVELS[self.release] >= 9)
-        limits = [quota['parts'][part]['limit_bytes'] for part in ('keys', 'replies', 'pushes')]
-        if not quota['shared']:
-            self.assertEqual(limits, [512 << 20, 4 << 30, 4 << 30])
-        quota = json.loads(self.cluster.must('-o', 'json', 'table', 'quota', 'auto').stdout)
-        self.assertTrue(quota['shared'])
-        self.assertEqual(quota['parts']['keys']['limit_bytes'], (quota['quota_bytes'] + 1) // 2)
+    def expire_keys(self):
         self.verify()
         self.cluster.must('service', 'keys', 'bank', '--keep', '1s')
         support.wait_until(lambda: self.client.admin('service_keys', {'name': 'bank'})['keys'] == 0,
@@ -187,37 +176,24 @@ class MixedRelease(unittest.TestCase):
 
     def upgrade(self):
         level = self.status(self.cluster.leader())['level']
-        self.assertEqual(level, LEVELS[self.release])
+        self.assertEqual(level, support.EARLIER_LEVEL)
         self.restart(1, BUILD)
         self.replace_leader(1, BUILD)  # only the earlier release can take over
-        if level >= 9:  # Such a leader cannot choose the target of the jump.
-            self.cluster.must('table', 'import', 'bank', '/dev/null', '--dry-run')
+        self.cluster.must('table', 'import', 'bank', '/dev/null', '--dry-run')
         self.restart(2, BUILD)
         # All members must store this key, or none.
         self.client.submit('bank', pack(['unknown']), name='key')
-        if level < 8:
-            with self.assertRaisesRegex(Exception, 'used for another command'):
-                self.client.submit('bank', pack(['other']), name='key')
-        else:
-            self.assertEqual(self.client.submit('bank', pack(['other']), name='key').data,
-                             b'no such method')
-        self.replace_leader(3, self.release)  # only the current release can take over
+        self.assertEqual(self.client.submit('bank', pack(['other']), name='key').data,
+                         b'no such method')
+        self.replace_leader(3, RELEASE)  # only the current release can take over
         self.cluster.cli('level', 'raise')
-        self.restart(2, self.release)
+        self.restart(2, RELEASE)
         self.assertEqual(self.status(2)['level'], level)
         self.restart(2, BUILD)
         self.restart(3, BUILD)
-        description = call(self.client.query, 'bank', '$methods')[1]
-        self.assertEqual('takes_names' in description, level >= 8)
         export = Path(self.cluster.folder, 'export')
-        # The earlier release would halt at these, or ignore them.
         self.cluster.must('service', 'export', 'pybank', export)
         advance = 'table', 'import', 'bank', '/dev/null', '--advance-index', 1_000_000
-        for needed, words in ((8, ('service', 'import', 'moved', export)),
-                              (8, ('timer', 'pause', 'bank')), (9, advance),
-                              (9, ('service', 'keys', 'bank', '--keep', '1h'))):
-            if level < needed:
-                self.assertIn('raftcs level raise', self.cluster.cli(*words).stderr)
         self.cluster.must('level', 'raise')
         self.cluster.must(*advance)
         self.replace_leader(3, BUILD)
@@ -232,84 +208,29 @@ class MixedRelease(unittest.TestCase):
                                           pack(0) + pack('c'))
             self.assertEqual(open_by(['cents', 'name']).app_code, 0)
             self.assertEqual(call(self.client.query, bank, 'account', 'c')['cents'], 0)
-        if level < 8:
-            with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
-                open_by(['euros', 'name'])
-        else:
-            self.assertIn(b"there is no argument 'euros'", open_by(['euros', 'name']).data)
+        self.assertIn(b"there is no argument 'euros'", open_by(['euros', 'name']).data)
         self.cluster.must('service', 'import', 'moved', export)
         call(self.client.submit, 'moved', 'remind', 1)
         self.assertEqual(unpack(next(iter(self.client.server_requests(60))).data),
                          ['total', 2 * CENTS])
         self.cluster.must('service', 'drop', 'moved', '--yes')
-        self.share_the_quota()
-        if level < 8:
-            self.deploy_a_moved_argument()
-
-    def deploy_a_moved_argument(self):
-        """The raised level has adopted the code. A service of release 0.5 is held too."""
-        cluster = self.cluster
-        moved = python_bank(self.release).replace(
-            b'name: str, cents: int', b'cents: int, name: str')
-        for node in NODES:
-            cluster.install(node, 'pybank.run', moved)
-        wait = ('deployment', 'wait', 'pybank', cluster.folder_of(1) / 'pybank.run')
-        advice = cluster.cli(*wait, timeout_ms=60_000).stderr
-        self.assertIn('which is held', advice)
-        cluster.must('deployment', 'accept', 'pybank', advice.split()[-1])
-        cluster.wait('the deployment', lambda: cluster.cli(*wait).returncode == 0)
-        self.assertRegex(cluster.must('deployment', 'list', 'pybank').stdout,
-                         "(?s)adopted.*warning: command open: 'cents' moves.*unprotected")
-        self.assertNotIn('unprotected', cluster.must('deployment', 'list', 'bank').stdout)
+        self.expire_keys()
 
 
 class PlainC(unittest.TestCase):
-    def test_an_earlier_release_runs_or_refuses_a_plugin_with_handles(self):
-        for release in RELEASES:
-            with self.subTest(release.name), TableCluster(1, SETTINGS) as cluster:
-                shutil.copy(release / 'plugins-out/kv.so', cluster.folder_of(1))
-                cluster.install(1, 'bank.so', (BUILT / 'tables_c_bank_1.so').read_bytes())
-                server = cluster.servers[1] = cluster.server(1)
-                server.arguments[len(support.WITH_US)] = str(release / 'bin/raftcs-server')
-                server.start()
-                if LEVELS[release] < 8:
-                    server.says('bank.so is refused', 'needs minor version')
-                else:
-                    cluster.in_cluster = {1}
-                    self.assertEqual(call(cluster.connect().query, 'bank', 'total'), 0)
-
-
-class NamedKeys(unittest.TestCase):
-    def test_an_earlier_release_reads_a_schema_with_the_names_of_a_key(self):
-        code = program('''
-            from typing import NamedTuple
-            @raftcs.service('org.test.lines')
-            class Service:
-                lines = raftcs.Table(NamedTuple('Key', [('order', str), ('item', str)]), int)
-                @raftcs.command
-                def add(self, ctx: raftcs.Context) -> int:
-                    self.lines['a', 'b'] = self.lines.get(('a', 'b'), 0) + 1
-                    return self.lines['a', 'b']
-        ''')
-        for release in RELEASES:
-            earlier = PRELUDE.format(release=release).encode() + code
-            with self.subTest(release.name), TableCluster(1, SETTINGS) as cluster:
-                shutil.copy(release / 'plugins-out/kv.so', cluster.folder_of(1))
-                server = cluster.servers[1] = cluster.server(1)
-                cluster.in_cluster = {1}
-                steps = ((release, earlier), (BUILD, code), (BUILD, earlier), (release, earlier))
-                for count, (build, content) in enumerate(steps, 1):
-                    cluster.install(1, 'lines.run', content)
-                    server.arguments[len(support.WITH_US)] = str(build / 'bin/raftcs-server')
-                    server.start()
-                    cluster.wait('the service', lambda: 'lines' in
-                                 cluster.cli('service', 'list').stdout.split())
-                    self.assertEqual(call(cluster.connect().submit, 'lines', 'add'), count)
-                    self.assertEqual(server.stop(), 0)
+    def test_the_previous_release_runs_a_plugin_with_handles(self):
+        with TableCluster(1, SETTINGS) as cluster:
+            shutil.copy(RELEASE / 'plugins-out/kv.so', cluster.folder_of(1))
+            cluster.install(1, 'bank.so', (BUILT / 'tables_c_bank_1.so').read_bytes())
+            server = cluster.servers[1] = cluster.server(1)
+            server.arguments[len(support.WITH_US)] = str(RELEASE / 'bin/raftcs-server')
+            server.start()
+            cluster.in_cluster = {1}
+            self.assertEqual(call(cluster.connect().query, 'bank', 'total'), 0)
 
 
 if __name__ == '__main__':
-    if not RELEASES:
+    if not support.EARLIER_BUILD:
         print(support.NO_EARLIER_BUILD)
         sys.exit(77)
     unittest.main()

@@ -72,64 +72,50 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
   node_.set_now(Owner<Node>(), now);
   if (!node_.can_take_part()) return;
   sessions_.liveness.turn(now);
-  wire::PeerEnvelope envelope;
-  std::vector<raft::Message> messages;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, wire::peer_limits(node_.wire_limits), &envelope, &messages,
-                               &error)) {
-    const bool other = error.kind == wire::DecodeError::Kind::unknown_type;
-    wire::PeerContact contact;
-    if (other && error.type == wire::kPeerContactType &&
-        wire::decode_peer_contact(frame, node_.wire_limits, &envelope, &contact, &error))
-      return peer_contact(envelope, contact, now);
-    wire::PeerCheck check;
-    if (other && error.type == wire::kPeerCheckType &&
-        wire::decode_peer_check(frame, node_.wire_limits, &envelope, &check, &error)) {
-      if (members_.takes(envelope, now))
-        upkeep_.comparison.take(envelope, check, now);
-      return;
-    }
-    wire::PeerOffers offers;
-    if (other && error.type == wire::kPeerOffersType &&
-        wire::decode_peer_offers(frame, node_.wire_limits, &envelope, &offers, &error)) {
-      if (members_.takes(envelope, now))
-        services_.offers.take(envelope, std::move(offers));
-      return;
-    }
-    wire::PeerRead read;
-    if (other && error.type == wire::kPeerReadsType &&
-        wire::decode_peer_read(frame, node_.wire_limits, &envelope, &read, &error)) {
-      if (members_.takes(envelope, now)) reads_.indexes.take(envelope, read);
-      return;
-    }
-    wire::PeerFiles files;
-    if (other && error.type == wire::kPeerFilesType &&
-        wire::decode_peer_files(frame, node_.wire_limits, &envelope, &files, &error)) {
-      if (members_.takes(envelope, now)) services_.transfers.take(envelope, std::move(files), now);
-      return;
-    }
-    wire::PeerRelay relay;
-    if (other && error.type == wire::kPeerRelayType &&
-        wire::decode_peer_relay(frame, node_.wire_limits, &envelope, &relay, &error)) {
-      if (members_.takes(envelope, now)) relays_.take(envelope, relay, now);
-      return;
-    }
-    wire::PeerDissent dissent;
-    if (other && error.type == wire::kPeerDissentType &&
-        wire::decode_peer_dissent(frame, node_.wire_limits, &envelope, &dissent, &error)) {
-      if (members_.takes(envelope, now))
-        services_.replicas.dissent_received(envelope.from, dissent);
-      return members_.second_choice.look(now);
-    }
-    wire::PeerSkip skip;
-    if (other && error.type == wire::kPeerSkipType &&
-        wire::decode_peer_skip(frame, node_.wire_limits, &envelope, &skip, &error)) {
-      if (members_.takes(envelope, now)) services_.skips.receive(envelope.from, skip);
-      return;
-    }
+  std::optional<wire::PeerFrame> decoded =
+      wire::decode_peer_frame(frame, wire::peer_limits(node_.wire_limits), &error);
+  auto* const messages = decoded ? std::get_if<wire::RaftMessages>(&decoded->body) : nullptr;
+  if (messages != nullptr) return peer_message(decoded->envelope, *messages, now);
+  // Only Raft's frames may exceed the configured limit.
+  if (!decoded || frame.size() > node_.wire_limits.frame_bytes_max) {
     ++node_.counters.malformed_peer;
     return;
   }
+  std::visit([&](auto& body) { peer_message(decoded->envelope, body, now); }, decoded->body);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerCheck& check, Mono now) {
+  if (members_.takes(e, now)) upkeep_.comparison.take(e, check, now);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerOffers& offers, Mono now) {
+  if (members_.takes(e, now)) services_.offers.take(e, std::move(offers));
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerFiles& files, Mono now) {
+  if (members_.takes(e, now)) services_.transfers.take(e, std::move(files), now);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerRead& read, Mono now) {
+  if (members_.takes(e, now)) reads_.indexes.take(e, read);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerRelay& relay, Mono now) {
+  if (members_.takes(e, now)) relays_.take(e, relay, now);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerDissent& dissent, Mono now) {
+  if (members_.takes(e, now)) services_.replicas.dissent_received(e.from, dissent);
+  members_.second_choice.look(now);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerSkip& skip, Mono now) {
+  if (members_.takes(e, now)) services_.skips.receive(e.from, skip);
+}
+
+void Node::Impl::peer_message(const wire::PeerEnvelope& envelope, wire::RaftMessages& messages,
+                              Mono now) {
   if (!members_.takes(envelope, now)) return;
   members_.filter(envelope.from, &messages);
   for (raft::Message& m : messages) {
@@ -142,7 +128,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
   }
 }
 
-void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
+void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c, Mono now) {
   if (e.to != node_.identity.node || e.from == node_.identity.node) {
     ++node_.counters.foreign_peer;
     return;

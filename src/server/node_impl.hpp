@@ -31,6 +31,7 @@
 #include "server/upkeep/code_changes.hpp"
 #include "server/upkeep/log_retention.hpp"
 #include "server/upkeep/upkeep.hpp"
+#include "wire/peer_frame.hpp"
 
 namespace raftcs::server {
 
@@ -40,7 +41,15 @@ struct Node::Impl {
 
   // node.cpp
   void peer_frame(const Bytes& frame, Mono now);
-  void peer_contact(const wire::PeerEnvelope& e, const wire::PeerContact& contact, Mono now);
+  void peer_message(const wire::PeerEnvelope& envelope, wire::RaftMessages& messages, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerCheck& check, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerOffers& offers, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerFiles& files, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerRead& read, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerRelay& relay, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerDissent& dissent, Mono now);
+  void peer_message(const wire::PeerEnvelope& e, wire::PeerSkip& skip, Mono now);
   void log_was_read(const LogWasRead& done, Mono now);
   void log_done(const LogDone& done, Mono now);
   void apply_done(ApplyDone&& done, Mono now);

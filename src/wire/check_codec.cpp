@@ -28,21 +28,23 @@ void read_aparts(MsgpackIn& in, std::vector<ServiceDigest>* aparts) {
   }
 }
 
-void read_body(MsgpackIn& in, PeerCheck* c) {
+}  // namespace
+
+void read_peer_body(MsgpackIn& in, const Limits&, PeerCheck& c) {
   const uint32_t fields = in.read_array("check");
   if (fields < kFieldsMin) in.fail("check", "lacks fields");
   const uint64_t kind = in.read_uint("kind", UINT8_MAX);
   if (kind < 1 || kind > 3) in.fail("kind", "is not known");
-  c->kind = static_cast<CheckKind>(kind);
-  c->replica.index = Index(in.read_uint("index", UINT64_MAX));
-  c->replica.hash = in.read_uint("hash", UINT64_MAX);
-  c->replica.digest_index = Index(in.read_uint("digest_index", UINT64_MAX));
-  c->replica.digest = in.read_uint("digest", UINT64_MAX);
-  c->decided = in.read_bool("decided");
+  c.kind = static_cast<CheckKind>(kind);
+  c.replica.index = Index(in.read_uint("index", UINT64_MAX));
+  c.replica.hash = in.read_uint("hash", UINT64_MAX);
+  c.replica.digest_index = Index(in.read_uint("digest_index", UINT64_MAX));
+  c.replica.digest = in.read_uint("digest", UINT64_MAX);
+  c.decided = in.read_bool("decided");
   const uint32_t count = in.read_array("wrong");
   if (count > raft::kMembersMax) in.fail("wrong", "has more elements than there are members");
   for (uint32_t i = 0; i < count && !in.failed(); ++i)
-    c->wrong.push_back(NodeId(in.read_uint("node", UINT64_MAX)));
+    c.wrong.push_back(NodeId(in.read_uint("node", UINT64_MAX)));
   uint32_t taken = kFieldsMin;
   if (fields >= kFieldsWithKind) {
     taken = kFieldsWithKind;
@@ -50,17 +52,15 @@ void read_body(MsgpackIn& in, PeerCheck* c) {
     const Index index(in.read_uint("digest_index", UINT64_MAX));
     const uint64_t digest = in.read_uint("digest", UINT64_MAX);
     if (digest_kind != 0)
-      c->replica = {c->replica.index, c->replica.hash, index, digest, digest_kind};
+      c.replica = {c.replica.index, c.replica.hash, index, digest, digest_kind};
   }
   if (fields >= kFields) {
     taken = kFields;
-    read_aparts(in, &c->replica.aparts);
-    c->service = ServiceNum(in.read_uint("service", UINT64_MAX));
+    read_aparts(in, &c.replica.aparts);
+    c.service = ServiceNum(in.read_uint("service", UINT64_MAX));
   }
   for (uint32_t i = taken; i < fields && !in.failed(); ++i) in.skip("check");
 }
-
-}  // namespace
 
 Bytes encode_peer_check(const PeerEnvelope& envelope, const PeerCheck& check) {
   OutBuffer buffer;
@@ -91,22 +91,6 @@ Bytes encode_peer_check(const PeerEnvelope& envelope, const PeerCheck& check) {
   out.pack_uint64(check.service.value);
   fill_crc(buffer, at);
   return buffer.take(0);
-}
-
-bool decode_peer_check(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerCheck* check, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerCheckType, "this frame is not a check", &read,
-                        error))
-    return false;
-  PeerCheck c;
-  read_body(in, &c);
-  if (!end_peer_frame(in, frame, read))
-    return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
-  *envelope = read.envelope;
-  *check = std::move(c);
-  return true;
 }
 
 }  // namespace raftcs::wire

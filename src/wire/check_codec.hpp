@@ -50,7 +50,5 @@ struct PeerCheck {
   bool operator==(const PeerCheck&) const = default;
 };
 Bytes encode_peer_check(const PeerEnvelope& envelope, const PeerCheck& check);
-bool decode_peer_check(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerCheck* check, DecodeError* error);
 
 }  // namespace raftcs::wire

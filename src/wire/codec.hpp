@@ -95,11 +95,6 @@ constexpr uint32_t kPeerContactType = 2;
 
 // Entry payloads are copied into the frame once (the socket needs contiguous bytes).
 Bytes encode_peer_frame(const PeerEnvelope& envelope, const std::vector<raft::Message>& messages);
-// Payloads of entries are slices of the frame. Checks the crc and everything about the form,
-// not who may send: cluster, from and to are the caller's to judge. A message kind that is
-// not known refuses the frame as unknown_type, with the kind as `type`.
-bool decode_peer_frame(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       std::vector<raft::Message>* messages, DecodeError* error);
 
 // A contact is a frame of its own, of type kPeerContactType: the envelope as above, then
 // [address, reason, index, text] and, of the last two reasons, [about, disk]. It tells where the
@@ -138,8 +133,5 @@ struct PeerContact {
   bool operator==(const PeerContact&) const = default;
 };
 Bytes encode_peer_contact(const PeerEnvelope& envelope, const PeerContact& contact);
-// As decode_peer_frame; a reason that is not known is read as hello.
-bool decode_peer_contact(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                         PeerContact* contact, DecodeError* error);
 
 }  // namespace raftcs::wire

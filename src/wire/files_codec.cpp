@@ -34,14 +34,7 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   return buffer.take(0);
 }
 
-bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerFiles* files, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerFilesType, "this frame is of another type", &read,
-                        error))
-    return false;
-  PeerFiles f;
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerFiles& f) {
   const uint32_t fields = in.read_array("files");
   if (fields < kFilesFields) in.fail("files", "lacks fields");
   f.answers = in.read_bool("answers");
@@ -56,11 +49,6 @@ bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* e
   if (fields > kFilesFields + 1) f.manifest = in.read_uint("manifest", UINT64_MAX);
   if (fields > kFilesFields + 2) f.is_engine_corrupt = in.read_bool("is_engine_corrupt");
   for (uint32_t i = kFilesFields + 3; i < fields && !in.failed(); ++i) in.skip("files");
-  if (!end_peer_frame(in, frame, read))
-    return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
-  *envelope = read.envelope;
-  *files = std::move(f);
-  return true;
 }
 
 }  // namespace raftcs::wire

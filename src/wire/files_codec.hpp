@@ -32,7 +32,5 @@ struct PeerFiles {
   bool is_engine_corrupt = false;  // in a reply: the sender's engine has reported corrupt data
 };
 Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& files);
-bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerFiles* files, DecodeError* error);
 
 }  // namespace raftcs::wire

@@ -46,14 +46,7 @@ Bytes encode_peer_offers(const PeerEnvelope& envelope, const PeerOffers& offers)
   return buffer.take(0);
 }
 
-bool decode_peer_offers(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                        PeerOffers* offers, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerOffersType, "this frame is of another type", &read,
-                        error))
-    return false;
-  PeerOffers o;
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerOffers& o) {
   const uint32_t fields = in.read_array("offers");
   if (fields < kOffersFields) in.fail("offers", "lacks fields");
   o.answers = in.read_bool("answers");
@@ -62,11 +55,6 @@ bool decode_peer_offers(const Bytes& frame, const Limits& limits, PeerEnvelope* 
   if (count > kOffersMax) in.fail("types", "has more elements than the limit");
   for (uint32_t i = 0; i < count && !in.failed(); ++i) o.types.push_back(read_type(in, limits));
   for (uint32_t i = kOffersFields; i < fields && !in.failed(); ++i) in.skip("offers");
-  if (!end_peer_frame(in, frame, read))
-    return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
-  *envelope = read.envelope;
-  *offers = std::move(o);
-  return true;
 }
 
 }  // namespace raftcs::wire

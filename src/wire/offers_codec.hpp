@@ -30,7 +30,5 @@ struct PeerOffers {
   bool operator==(const PeerOffers&) const = default;
 };
 Bytes encode_peer_offers(const PeerEnvelope& envelope, const PeerOffers& offers);
-bool decode_peer_offers(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                        PeerOffers* offers, DecodeError* error);
 
 }  // namespace raftcs::wire

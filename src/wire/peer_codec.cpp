@@ -240,16 +240,62 @@ void put_crc(uint8_t* at, uint32_t crc) {
   for (int i = 0; i < 4; ++i) at[1 + i] = static_cast<uint8_t>(crc >> (24 - 8 * i));
 }
 
+// Returns the kind of message that is not known, or 0.
+uint64_t read_raft_messages(MsgpackIn& in, const Limits& limits, const PeerEnvelope& envelope,
+                            RaftMessages& messages) {
+  const uint32_t count = in.read_array("messages");
+  if (count > limits.items_max) in.fail("messages", "has more elements than the limit");
+  uint64_t unknown_kind = 0;
+  PeerReader reader(in, limits);
+  for (uint32_t i = 0; i < count && !in.failed(); ++i) {
+    raft::Message& message = messages.emplace_back();
+    message.from = envelope.from;
+    message.to = envelope.to;
+    unknown_kind = reader.message(&message);
+  }
+  return unknown_kind;
+}
+
+// Requires: `out` is empty, so that its body is a list of Raft messages.
+bool read_peer_frame(const Bytes& frame, const Limits& limits, PeerFrame& out, DecodeError* error) {
+  using Refusal = DecodeError::Kind;
+  MsgpackIn in(frame);
+  PeerFrameIn read;
+  if (!begin_peer_frame(in, frame, limits, &read, error)) return false;
+  out.envelope = read.envelope;
+  auto& body = out.body;
+  uint64_t unknown_kind = 0;
+  switch (read.head.type) {
+    case kPeerType:
+      unknown_kind = read_raft_messages(in, limits, read.envelope, std::get<RaftMessages>(body));
+      break;
+    case kPeerContactType: read_peer_body(in, limits, body.emplace<PeerContact>()); break;
+    case kPeerCheckType: read_peer_body(in, limits, body.emplace<PeerCheck>()); break;
+    case kPeerOffersType: read_peer_body(in, limits, body.emplace<PeerOffers>()); break;
+    case kPeerFilesType: read_peer_body(in, limits, body.emplace<PeerFiles>()); break;
+    case kPeerReadsType: read_peer_body(in, limits, body.emplace<PeerRead>()); break;
+    case kPeerRelayType: read_peer_body(in, limits, body.emplace<PeerRelay>()); break;
+    case kPeerDissentType: read_peer_body(in, limits, body.emplace<PeerDissent>()); break;
+    case kPeerSkipType: read_peer_body(in, limits, body.emplace<PeerSkip>()); break;
+    default:
+      return refuse(Refusal::unknown_type, read.head, "this type of peer frame is not known here",
+                    error);
+  }
+  if (end_peer_frame(in, frame, read)) return true;
+  if (unknown_kind != 0) read.head.type = static_cast<uint32_t>(unknown_kind);
+  return refuse(unknown_kind != 0 ? Refusal::unknown_type : Refusal::malformed, read.head,
+                in.error_text(), error);
+}
+
 }  // namespace
 
-bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, uint32_t type,
-                      const char* other_type, PeerFrameIn* out, DecodeError* error) {
+bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, PeerFrameIn* out,
+                      DecodeError* error) {
   using Refusal = DecodeError::Kind;
   FrameHead& head = out->head;
   if (!read_frame_head(in, limits, kPeerMagic, frame.size(), &head, error)) return false;
   if (head.version < kPeerVersionMin || head.version > kPeerVersionMax)
     return refuse(Refusal::version, head, "the peer's version is not supported", error);
-  if (head.type != type) return refuse(Refusal::unknown_type, head, other_type, error);
   const size_t begin = in.position();
   read_uuid(in, "cluster", out->envelope.cluster);
   out->envelope.from = read_node(in, "from");
@@ -308,35 +354,6 @@ Bytes encode_peer_frame(const PeerEnvelope& envelope, const std::vector<raft::Me
   return buffer.take(0);
 }
 
-bool decode_peer_frame(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       std::vector<raft::Message>* messages, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerType, "this type of peer frame is not known here",
-                        &read, error))
-    return false;
-  const uint32_t count = in.read_array("messages");
-  if (count > limits.items_max) in.fail("messages", "has more elements than the limit");
-  const size_t size_before = messages->size();
-  uint64_t unknown_kind = 0;
-  PeerReader reader(in, limits);
-  for (uint32_t i = 0; i < count && !in.failed(); ++i) {
-    raft::Message& message = messages->emplace_back();
-    message.from = read.envelope.from;
-    message.to = read.envelope.to;
-    unknown_kind = reader.message(&message);
-  }
-  if (end_peer_frame(in, frame, read)) {
-    *envelope = read.envelope;
-    return true;
-  }
-  messages->resize(size_before);
-  if (unknown_kind != 0) read.head.type = static_cast<uint32_t>(unknown_kind);
-  using Refusal = DecodeError::Kind;
-  return refuse(unknown_kind != 0 ? Refusal::unknown_type : Refusal::malformed, read.head,
-                in.error_text(), error);
-}
-
 Bytes encode_peer_contact(const PeerEnvelope& envelope, const PeerContact& contact) {
   OutBuffer buffer;
   buffer.start(2 * kMessageBytesAbout + contact.address.size() + contact.text.size() +
@@ -359,14 +376,7 @@ Bytes encode_peer_contact(const PeerEnvelope& envelope, const PeerContact& conta
   return buffer.take(0);
 }
 
-bool decode_peer_contact(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                         PeerContact* contact, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerContactType, "this frame is not a contact", &read,
-                        error))
-    return false;
-  PeerContact c;
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerContact& c) {
   const uint32_t fields = in.read_array("contact");
   if (fields < 4) in.fail("contact", "lacks fields");
   c.address = in.read_str("address", limits.text_bytes_max);
@@ -383,11 +393,13 @@ bool decode_peer_contact(const Bytes& frame, const Limits& limits, PeerEnvelope*
   if (fields >= 7) c.client_address = in.read_str("client_address", limits.text_bytes_max);
   for (uint32_t i = fields >= 7 ? 7 : fields >= 6 ? 6 : 4; i < fields && !in.failed(); ++i)
     in.skip("contact");
-  if (!end_peer_frame(in, frame, read))
-    return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
-  *envelope = read.envelope;
-  *contact = std::move(c);
-  return true;
+}
+
+std::optional<PeerFrame> decode_peer_frame(const Bytes& frame, const Limits& limits,
+                                           DecodeError* error) {
+  std::optional<PeerFrame> out(std::in_place);
+  if (!read_peer_frame(frame, limits, *out, error)) out.reset();
+  return out;
 }
 
 }  // namespace raftcs::wire

@@ -5,8 +5,8 @@
 // from `cluster` to `incarnation` followed by the encoded body.
 #pragma once
 
-#include "wire/codec.hpp"
 #include "wire/frame_in.hpp"
+#include "wire/peer_frame.hpp"
 
 namespace raftcs::wire {
 
@@ -28,11 +28,21 @@ struct PeerFrameIn {
   uint32_t crc = 0;      // what the frame says it should be in the end
   size_t body_at = 0;
 };
-// Everything before the body. False: refused, and *error says why; `other_type` if it is of another
-// type. (Damage behind the head shows in end_peer_frame: `in` has failed then.)
-bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, uint32_t type,
-                      const char* other_type, PeerFrameIn* out, DecodeError* error);
+// Everything before the body. False: refused, and *error says why. (Damage behind the head shows in
+// end_peer_frame: `in` has failed then.)
+bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, PeerFrameIn* out,
+                      DecodeError* error);
 // After the body: the checksum, and what a later version may have added. False: in.error_text().
 bool end_peer_frame(MsgpackIn& in, const Bytes& frame, const PeerFrameIn& read);
+
+// Each is defined beside the encoder of its type. A malformed body makes `in` fail.
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerContact& c);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerCheck& c);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerOffers& o);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerFiles& f);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerRead& r);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerRelay& r);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerDissent& dissent);
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerSkip& skip);
 
 }  // namespace raftcs::wire

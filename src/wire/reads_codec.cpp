@@ -27,14 +27,7 @@ Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read) {
   return buffer.take(0);
 }
 
-bool decode_peer_read(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                      PeerRead* read, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn begun;
-  if (!begin_peer_frame(in, frame, limits, kPeerReadsType, "this frame is of another type", &begun,
-                        error))
-    return false;
-  PeerRead r;
+void read_peer_body(MsgpackIn& in, const Limits&, PeerRead& r) {
   const uint32_t fields = in.read_array("read");
   if (fields < kReadFields) in.fail("read", "lacks fields");
   r.answers = in.read_bool("answers");
@@ -43,11 +36,6 @@ bool decode_peer_read(const Bytes& frame, const Limits& limits, PeerEnvelope* en
   if (fields > kReadFields) r.may_wait = in.read_bool("may_wait");
   if (fields > kReadFields + 1) r.is_for_watches = in.read_bool("is_for_watches");
   for (uint32_t i = kReadFields + 2; i < fields && !in.failed(); ++i) in.skip("read");
-  if (!end_peer_frame(in, frame, begun))
-    return refuse(DecodeError::Kind::malformed, begun.head, in.error_text(), error);
-  *envelope = begun.envelope;
-  *read = r;
-  return true;
 }
 
 }  // namespace raftcs::wire

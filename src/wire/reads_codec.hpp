@@ -21,7 +21,5 @@ struct PeerRead {
   bool operator==(const PeerRead&) const = default;
 };
 Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read);
-bool decode_peer_read(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                      PeerRead* read, DecodeError* error);
 
 }  // namespace raftcs::wire

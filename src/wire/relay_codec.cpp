@@ -48,14 +48,7 @@ Bytes encode_peer_relay(const PeerEnvelope& envelope, const PeerRelay& relay) {
   return buffer.take(0);
 }
 
-bool decode_peer_relay(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerRelay* relay, DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerRelayType, "this frame is of another type", &read,
-                        error))
-    return false;
-  PeerRelay r;
+void read_peer_body(MsgpackIn& in, const Limits& limits, PeerRelay& r) {
   const uint32_t fields = in.read_array("relay");
   if (fields < kRelayFields) in.fail("relay", "lacks fields");
   r.answers = in.read_bool("answers");
@@ -67,11 +60,6 @@ bool decode_peer_relay(const Bytes& frame, const Limits& limits, PeerEnvelope* e
   if (count > kRelayPartsMax) in.fail("parts", "has more elements than the limit");
   for (uint32_t i = 0; i < count && !in.failed(); ++i) r.parts.push_back(read_part(in, limits));
   for (uint32_t i = kRelayFields; i < fields && !in.failed(); ++i) in.skip("relay");
-  if (!end_peer_frame(in, frame, read))
-    return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
-  *envelope = read.envelope;
-  *relay = std::move(r);
-  return true;
 }
 
 }  // namespace raftcs::wire

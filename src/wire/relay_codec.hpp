@@ -36,7 +36,5 @@ struct PeerRelay {
   bool operator==(const PeerRelay&) const = default;
 };
 Bytes encode_peer_relay(const PeerEnvelope& envelope, const PeerRelay& relay);
-bool decode_peer_relay(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                       PeerRelay* relay, DecodeError* error);
 
 }  // namespace raftcs::wire

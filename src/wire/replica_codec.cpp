@@ -1,8 +1,6 @@
 // replica_codec.cpp: see replica_codec.hpp.
 #include "wire/replica_codec.hpp"
 
-#include <utility>
-
 #include "wire/peer_envelope.hpp"
 
 namespace raftcs::wire {
@@ -20,22 +18,6 @@ Bytes encode_replica_frame(uint32_t type, const PeerEnvelope& envelope, const Pa
   pack_body(out);
   fill_crc(buffer, at);
   return buffer.take(0);
-}
-
-template <class Body>
-bool decode_replica_frame(uint32_t type, Body (*read)(MsgpackIn&), const Bytes& frame,
-                          const Limits& limits, PeerEnvelope* envelope, Body* out,
-                          DecodeError* error) {
-  MsgpackIn in(frame);
-  PeerFrameIn begun;
-  if (!begin_peer_frame(in, frame, limits, type, "this frame is of another type", &begun, error))
-    return false;
-  Body body = read(in);
-  if (!end_peer_frame(in, frame, begun))
-    return refuse(DecodeError::Kind::malformed, begun.head, in.error_text(), error);
-  *envelope = begun.envelope;
-  *out = std::move(body);
-  return true;
 }
 
 // Reads the known fields of an array, and skips those that a later release has added.
@@ -67,18 +49,17 @@ std::vector<ReplyDigest> read_reply_digests(MsgpackIn& in, const char* name, siz
   return all;
 }
 
-PeerDissent read_dissent(MsgpackIn& in) {
-  PeerDissent dissent;
+}  // namespace
+
+void read_peer_body(MsgpackIn& in, const Limits&, PeerDissent& dissent) {
   read_extensible(in, "dissent", kDissentFields, [&] {
     dissent.service = ServiceNum(in.read_uint("service", UINT64_MAX));
     for (const ReplyDigest& vote : read_reply_digests(in, "vote", 1)) dissent.vote = vote;
     dissent.overruled = read_reply_digests(in, "overruled", kOverruledMax);
   });
-  return dissent;
 }
 
-PeerSkip read_skip(MsgpackIn& in) {
-  PeerSkip skip;
+void read_peer_body(MsgpackIn& in, const Limits&, PeerSkip& skip) {
   read_extensible(in, "skip", kSkipFields, [&] {
     skip.kind = static_cast<PeerSkip::Kind>(in.read_uint("kind", UINT8_MAX));
     if (skip.kind < PeerSkip::Kind::request || skip.kind > PeerSkip::Kind::restarted)
@@ -87,10 +68,7 @@ PeerSkip read_skip(MsgpackIn& in) {
     skip.service = ServiceNum(in.read_uint("service", UINT64_MAX));
     skip.entry = Index(in.read_uint("entry", UINT64_MAX));
   });
-  return skip;
 }
-
-}  // namespace
 
 Bytes encode_peer_dissent(const PeerEnvelope& envelope, const PeerDissent& dissent) {
   return encode_replica_frame(kPeerDissentType, envelope, [&](Packer& out) {
@@ -103,23 +81,12 @@ Bytes encode_peer_dissent(const PeerEnvelope& envelope, const PeerDissent& disse
   });
 }
 
-bool decode_peer_dissent(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                         PeerDissent* dissent, DecodeError* error) {
-  return decode_replica_frame(kPeerDissentType, &read_dissent, frame, limits, envelope, dissent,
-                              error);
-}
-
 Bytes encode_peer_skip(const PeerEnvelope& envelope, const PeerSkip& skip) {
   return encode_replica_frame(kPeerSkipType, envelope, [&](Packer& out) {
     out.pack_array(kSkipFields);
     out.pack_uint8(static_cast<uint8_t>(skip.kind));
     for (uint64_t v : {skip.token, skip.service.value, skip.entry.value}) out.pack_uint64(v);
   });
-}
-
-bool decode_peer_skip(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                      PeerSkip* skip, DecodeError* error) {
-  return decode_replica_frame(kPeerSkipType, &read_skip, frame, limits, envelope, skip, error);
 }
 
 }  // namespace raftcs::wire

@@ -3,7 +3,6 @@
 // Each is the envelope of all peer frames (codec.hpp), then
 //   kPeerDissentType: [service, [vote], [overruled, ...]], each as [term, entry, part, digest]
 //   kPeerSkipType:    [kind, token, service, entry]
-// Release 64bdd57 and earlier drop both: such a member neither votes nor consents to a skip.
 #pragma once
 
 #include <optional>
@@ -35,8 +34,6 @@ struct PeerDissent {
   bool operator==(const PeerDissent&) const = default;
 };
 Bytes encode_peer_dissent(const PeerEnvelope& envelope, const PeerDissent& dissent);
-bool decode_peer_dissent(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                         PeerDissent* dissent, DecodeError* error);
 
 // See server/services/skips.hpp.
 struct PeerSkip {
@@ -53,7 +50,5 @@ struct PeerSkip {
   bool operator==(const PeerSkip&) const = default;
 };
 Bytes encode_peer_skip(const PeerEnvelope& envelope, const PeerSkip& skip);
-bool decode_peer_skip(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,
-                      PeerSkip* skip, DecodeError* error);
 
 }  // namespace raftcs::wire

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "wire/codec.hpp"
+#include "wire/peer_frame.hpp"
 
 namespace raftcs::fuzz {
 namespace {
@@ -62,20 +63,17 @@ bool server_frame(const uint8_t* data, size_t size) {
 
 bool peer_frame(const uint8_t* data, size_t size) {
   const Bytes frame = Bytes::copy(data, size);
-  wire::PeerEnvelope envelope, again;
-  std::vector<raft::Message> first(1), second;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, wire::Limits{}, &envelope, &first, &error)) {
-    require(first.size() == 1, "a refused frame delivered messages");
-    require(envelope == wire::PeerEnvelope{}, "a refused frame delivered its envelope");
-    require(!error.text.empty(), "a refusal says nothing");
-    return false;
-  }
-  first.erase(first.begin());
-  const Bytes encoded = wire::encode_peer_frame(envelope, first);
-  require(wire::decode_peer_frame(encoded, wire::Limits{}, &again, &second, &error),
-          "an encoded frame is refused");
-  require(envelope == again && first == second, "encoding lost something");
+  const auto first = wire::decode_peer_frame(frame, wire::Limits{}, &error);
+  require(first || !error.text.empty(), "a refusal says nothing");
+  const auto* messages = first ? std::get_if<wire::RaftMessages>(&first->body) : nullptr;
+  if (messages == nullptr) return false;
+  const Bytes encoded = wire::encode_peer_frame(first->envelope, *messages);
+  const auto second = wire::decode_peer_frame(encoded, wire::Limits{}, &error);
+  require(second.has_value(), "an encoded frame is refused");
+  require(second && first->envelope == second->envelope &&
+              *messages == std::get<wire::RaftMessages>(second->body),
+          "encoding lost something");
   return true;
 }
 

@@ -6,12 +6,8 @@
 #include "raft/membership.hpp"
 #include "raftcs.h"
 #include "sim/sim_world.hpp"
-#include "wire/check_codec.hpp"
 #include "wire/codec.hpp"
-#include "wire/files_codec.hpp"
-#include "wire/reads_codec.hpp"
-#include "wire/relay_codec.hpp"
-#include "wire/replica_codec.hpp"
+#include "wire/peer_frame.hpp"
 
 namespace raftcs::sim {
 
@@ -258,27 +254,12 @@ void Cluster::check_applied(SimNode& n, const server::ApplyDone& done) {
 // (check_node; an answer that waited for its write may be of an older term than what overtook it).
 // A candidate says where its log ends (EL-11).
 void Cluster::check_frame(SimNode& n, const Bytes& frame) {
-  wire::PeerEnvelope envelope;
-  std::vector<raft::Message> messages;
   wire::DecodeError error;
-  wire::PeerContact contact;
-  if (!wire::decode_peer_frame(frame, {}, &envelope, &messages, &error)) {
-    wire::PeerCheck check;
-    wire::PeerOffers offers;
-    wire::PeerFiles files;
-    wire::PeerRead read;
-    wire::PeerRelay relay;
-    wire::PeerSkip skip;
-    if (!wire::decode_peer_contact(frame, {}, &envelope, &contact, &error) &&
-        !wire::decode_peer_check(frame, {}, &envelope, &check, &error) &&
-        !wire::decode_peer_skip(frame, {}, &envelope, &skip, &error) &&
-        !wire::decode_peer_read(frame, {}, &envelope, &read, &error) &&
-        !wire::decode_peer_offers(frame, {}, &envelope, &offers, &error) &&
-        !wire::decode_peer_files(frame, {}, &envelope, &files, &error) &&
-        !wire::decode_peer_relay(frame, {}, &envelope, &relay, &error))
-      fail("a node sent a frame that does not decode");
-    messages.clear();
-  }
+  std::optional<wire::PeerFrame> decoded = wire::decode_peer_frame(frame, {}, &error);
+  if (!decoded) return fail("a node sent a frame that does not decode");
+  const wire::PeerEnvelope& envelope = decoded->envelope;
+  wire::RaftMessages messages;
+  if (auto* body = std::get_if<wire::RaftMessages>(&decoded->body)) messages = std::move(*body);
   if (envelope.incarnation != n.incarnation)
     fail("node " + to_string(n.id) + " speaks for another disk than it has");  // S22
   for (const raft::Message& m : messages) {

@@ -13,6 +13,7 @@
 
 #include "raft/membership.hpp"
 #include "sim/sim_world.hpp"
+#include "support/peer_bodies.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::sim {
@@ -27,7 +28,7 @@ std::optional<Cluster::Answer> Cluster::note_answers(const SimNode& n, const Byt
   wire::PeerEnvelope envelope;
   std::vector<raft::Message> messages;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, {}, &envelope, &messages, &error)) return std::nullopt;
+  if (!wire::decode_peer_as(frame, {}, &envelope, &messages, &error)) return std::nullopt;
   for (const raft::Message& m : messages) {
     const auto* ack = std::get_if<raft::AppendResponse>(&m.body);
     if (ack == nullptr) continue;

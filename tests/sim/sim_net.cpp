@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "sim/sim_world.hpp"
+#include "support/peer_bodies.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::sim {
@@ -71,7 +72,7 @@ Bytes Cluster::foreign(const Bytes& frame) {
   wire::PeerEnvelope envelope;
   std::vector<raft::Message> messages;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, {}, &envelope, &messages, &error)) return frame;
+  if (!wire::decode_peer_as(frame, {}, &envelope, &messages, &error)) return frame;
   envelope.cluster.bytes[0] ^= 1;
   for (raft::Message& m : messages) m.term = Term(m.term.value + kForeignTerm);
   hit("a foreign frame came");
@@ -85,7 +86,7 @@ bool Cluster::held_back(NodeId from, NodeId to, const Bytes& frame) {
   wire::PeerEnvelope envelope;
   std::vector<raft::Message> messages;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, {}, &envelope, &messages, &error)) return false;
+  if (!wire::decode_peer_as(frame, {}, &envelope, &messages, &error)) return false;
   bool chosen = false;
   for (const raft::Message& m : messages) chosen = chosen || m.body.index() == held_kind_;
   if (!chosen) return false;
@@ -121,7 +122,7 @@ bool Cluster::late_vote(NodeId from, NodeId to, const Bytes& frame) {
   std::vector<raft::Message> messages;
   wire::DecodeError error;
   if (frame.size() > 300 || !faults_.chance(0.5)) return false;  // no long frame is a vote
-  if (!wire::decode_peer_frame(frame, {}, &envelope, &messages, &error)) return false;
+  if (!wire::decode_peer_as(frame, {}, &envelope, &messages, &error)) return false;
   if (!std::any_of(messages.begin(), messages.end(), [](const raft::Message& m) {
         return std::holds_alternative<raft::VoteRequest>(m.body) ||
                std::holds_alternative<raft::VoteResponse>(m.body);

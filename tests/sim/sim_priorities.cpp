@@ -10,6 +10,7 @@
 #include "raft/membership.hpp"
 #include "server/core/node_state.hpp"
 #include "sim/sim_world.hpp"
+#include "support/peer_bodies.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::sim {
@@ -76,7 +77,7 @@ std::optional<Bytes> SimPriorities::between_releases(const SimNode& from, NodeId
   wire::PeerEnvelope envelope;
   wire::PeerContact contact;
   wire::DecodeError error;
-  if (!wire::decode_peer_contact(frame, {}, &envelope, &contact, &error)) return frame;
+  if (!wire::decode_peer_as(frame, {}, &envelope, &contact, &error)) return frame;
   if (contact.reason > wire::ContactReason::code) {
     if (is_old(from.id)) return std::nullopt;
     if (is_old(to)) contact.reason = wire::ContactReason::hello;

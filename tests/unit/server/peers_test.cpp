@@ -4,6 +4,7 @@
 #include "raft/membership.hpp"
 #include "server/node.hpp"
 #include "support/node_harness.hpp"
+#include "support/peer_bodies.hpp"
 #include "wire/reads_codec.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -136,8 +137,8 @@ TEST_F(Peers, RD_05_ALeaderThatOffersNoReadIndexIsNotAsked) {
       wire::PeerEnvelope envelope;
       wire::PeerOffers offers;
       wire::PeerRead read;
-      offers_asked += wire::decode_peer_offers(sent.frame, {}, &envelope, &offers, &error) ? 1 : 0;
-      reads_asked += wire::decode_peer_read(sent.frame, {}, &envelope, &read, &error) ? 1 : 0;
+      offers_asked += wire::decode_peer_as(sent.frame, {}, &envelope, &offers, &error) ? 1 : 0;
+      reads_asked += wire::decode_peer_as(sent.frame, {}, &envelope, &read, &error) ? 1 : 0;
     }
   };
   const auto ask = [&](uint64_t correlation) {

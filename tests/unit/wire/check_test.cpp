@@ -21,7 +21,7 @@ TEST(Check, RoundTripForEveryKind) {
   for (CheckKind kind : {CheckKind::ask, CheckKind::answer, CheckKind::verdict}) {
     PeerCheck c = verdict(), read;
     c.kind = kind;
-    ASSERT_TRUE(read_frame(&decode_peer_check, encode_peer_check(some_envelope(), c), &read));
+    ASSERT_TRUE(read_frame(encode_peer_check(some_envelope(), c), &read));
     EXPECT_EQ(read, c);
   }
 }
@@ -30,10 +30,10 @@ TEST(Check, HasDigestsOfServicesApartUpToALimit) {  // kServiceDigestsMax
   PeerCheck c = verdict(), read;
   c.service = ServiceNum(3);
   c.replica.aparts.assign(kServiceDigestsMax, {ServiceNum(3), Index(70'000), 5, UINT64_MAX});
-  ASSERT_TRUE(read_frame(&decode_peer_check, encode_peer_check(some_envelope(), c), &read));
+  ASSERT_TRUE(read_frame(encode_peer_check(some_envelope(), c), &read));
   EXPECT_EQ(read, c);
   c.replica.aparts.emplace_back();
-  EXPECT_FALSE(read_frame(&decode_peer_check, encode_peer_check(some_envelope(), c), &read));
+  EXPECT_FALSE(read_frame(encode_peer_check(some_envelope(), c), &read));
 }
 
 // The fields as version 6d39920 reads and writes them: seven, and what comes behind is skipped.
@@ -42,7 +42,7 @@ PeerCheck as_first_release(const Bytes& frame) {
   MsgpackIn in(frame);
   PeerFrameIn read;
   DecodeError error;
-  EXPECT_TRUE(begin_peer_frame(in, frame, {}, kPeerCheckType, "", &read, &error)) << error.text;
+  EXPECT_TRUE(begin_peer_frame(in, frame, {}, &read, &error)) << error.text;
   const uint32_t fields = in.read_array("check");
   EXPECT_GE(fields, 7u);
   c.kind = static_cast<CheckKind>(in.read_uint("kind", UINT8_MAX));
@@ -66,7 +66,7 @@ TEST(Check, ADigestOfANewKindIsNoneForTheFirstRelease) {
   PeerCheck read;
   DecodeError error;
   const Bytes frame = encode_peer_check(some_envelope(), c);
-  ASSERT_TRUE(decode_peer_check(frame, {}, &from, &read, &error)) << error.text;
+  ASSERT_TRUE(decode_peer_as(frame, {}, &from, &read, &error)) << error.text;
   EXPECT_EQ(read, c);
   c.replica = {c.replica.index, c.replica.hash, Index(), 0, 0};
   EXPECT_EQ(as_first_release(frame), c);
@@ -91,22 +91,12 @@ TEST(Check, AFrameOfTheFirstReleaseIsRead) {
   PeerEnvelope from;
   PeerCheck read;
   DecodeError error;
-  ASSERT_TRUE(decode_peer_check(buffer.take(0), {}, &from, &read, &error)) << error.text;
+  ASSERT_TRUE(decode_peer_as(buffer.take(0), {}, &from, &read, &error)) << error.text;
   EXPECT_EQ(read, c);
 }
 
 TEST(Check, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_check(some_envelope(), verdict()), &decode_peer_check);
-}
-
-TEST(Check, IsNoOtherFrame) {
-  const Bytes frame = encode_peer_check(some_envelope(), verdict());
-  PeerEnvelope from;
-  std::vector<raft::Message> messages;
-  DecodeError error;
-  EXPECT_FALSE(decode_peer_frame(frame, {}, &from, &messages, &error));
-  EXPECT_EQ(error.kind, DecodeError::Kind::unknown_type);
-  EXPECT_EQ(error.type, kPeerCheckType);
+  expect_damage_is_refused<PeerCheck>(encode_peer_check(some_envelope(), verdict()));
 }
 
 }  // namespace

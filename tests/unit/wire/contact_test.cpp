@@ -49,25 +49,13 @@ TEST(Contact, RoundTripForEveryReason) {
       c.about = NodeId(9);
       c.disk.bytes[15] = 7;
     }
-    ASSERT_TRUE(read_frame(&decode_peer_contact, encode_peer_contact(some_envelope(), c), &read));
+    ASSERT_TRUE(read_frame(encode_peer_contact(some_envelope(), c), &read));
     EXPECT_EQ(read, c);
   }
 }
 
 TEST(Contact, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_contact(some_envelope(), contact()), &decode_peer_contact);
-}
-
-TEST(Contact, ItIsNoFrameOfMessagesAndTheOtherWayRound) {
-  PeerEnvelope from;
-  PeerContact read;
-  std::vector<raft::Message> messages;
-  DecodeError error;
-  const Bytes frame = encode_peer_contact(some_envelope(), contact());
-  EXPECT_FALSE(decode_peer_frame(frame, {}, &from, &messages, &error));
-  EXPECT_EQ(error.kind, DecodeError::Kind::unknown_type);
-  EXPECT_EQ(error.type, kPeerContactType);
-  EXPECT_FALSE(read_frame(&decode_peer_contact, encode_peer_frame(some_envelope(), {}), &read));
+  expect_damage_is_refused<PeerContact>(encode_peer_contact(some_envelope(), contact()));
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ PeerFiles some_files() {
 TEST(PeerFiles, RoundTrip) {
   const PeerFiles sent = some_files();
   PeerFiles read;
-  ASSERT_TRUE(read_frame(&decode_peer_files, encode_peer_files(some_envelope(), sent), &read));
+  ASSERT_TRUE(read_frame(encode_peer_files(some_envelope(), sent), &read));
   EXPECT_EQ(read.answers, sent.answers);
   EXPECT_EQ(read.round, sent.round);
   EXPECT_EQ(read.service, sent.service);
@@ -38,7 +38,7 @@ TEST(PeerFiles, RoundTrip) {
 }
 
 TEST(PeerFiles, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_files(some_envelope(), some_files()), &decode_peer_files);
+  expect_damage_is_refused<PeerFiles>(encode_peer_files(some_envelope(), some_files()));
 }
 
 }  // namespace

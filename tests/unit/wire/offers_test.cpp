@@ -19,12 +19,11 @@ PeerOffers some_offers(size_t types = 2) {
 TEST(Offers, RoundTrip) {
   for (const PeerOffers& o : {some_offers(), PeerOffers{}, some_offers(kOffersMax)}) {
     PeerOffers read;
-    ASSERT_TRUE(read_frame(&decode_peer_offers, encode_peer_offers(some_envelope(), o), &read));
+    ASSERT_TRUE(read_frame(encode_peer_offers(some_envelope(), o), &read));
     EXPECT_EQ(read, o);
   }
   PeerOffers read;
-  EXPECT_FALSE(read_frame(&decode_peer_offers,
-                          encode_peer_offers(some_envelope(), some_offers(kOffersMax + 1)), &read));
+  EXPECT_FALSE(read_frame(encode_peer_offers(some_envelope(), some_offers(kOffersMax + 1)), &read));
 }
 
 TEST(Offers, LaterFieldsAreSkipped) {
@@ -46,22 +45,12 @@ TEST(Offers, LaterFieldsAreSkipped) {
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerOffers read;
-  ASSERT_TRUE(read_frame(&decode_peer_offers, buffer.take(0), &read));
+  ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerOffers{true, 7, {{"t", 1, 2, false, "1.0"}}}));
 }
 
 TEST(Offers, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_offers(some_envelope(), some_offers()), &decode_peer_offers);
-}
-
-// A node that does not know the type drops the frame, and is recognised by its silence.
-TEST(Offers, AreAnUnknownTypeToTheRaftDecoder) {
-  PeerEnvelope from;
-  std::vector<raft::Message> messages;
-  DecodeError error;
-  const Bytes frame = encode_peer_offers(some_envelope(), some_offers());
-  EXPECT_FALSE(decode_peer_frame(frame, {}, &from, &messages, &error));
-  EXPECT_EQ(error.kind, DecodeError::Kind::unknown_type);
+  expect_damage_is_refused<PeerOffers>(encode_peer_offers(some_envelope(), some_offers()));
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "wire/codec.hpp"
+#include "tests/support/peer_bodies.hpp"
 
 namespace raftcs::wire {
 
@@ -20,26 +20,23 @@ inline PeerEnvelope some_envelope() {
 }
 
 template <class Message>
-using DecodeFn = bool(const Bytes&, const Limits&, PeerEnvelope*, Message*, DecodeError*);
-
-template <class Message>
-bool read_frame(DecodeFn<Message>* decode, const Bytes& frame, Message* out) {
+bool read_frame(const Bytes& frame, Message* out) {
   PeerEnvelope from;
   DecodeError error;
-  return decode(frame, {}, &from, out, &error) && from == some_envelope();
+  return decode_peer_as(frame, {}, &from, out, &error) && from == some_envelope();
 }
 
 template <class Message>
-void expect_damage_is_refused(const Bytes& good, DecodeFn<Message>* decode) {
+void expect_damage_is_refused(const Bytes& good) {
   Message read;
-  EXPECT_TRUE(read_frame(decode, good, &read));
+  EXPECT_TRUE(read_frame(good, &read));
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {
     std::vector<uint8_t> bytes(good.data(), good.data() + good.size());
     bytes[bit / 8] ^= static_cast<uint8_t>(1u << (bit % 8));
-    EXPECT_FALSE(read_frame(decode, Bytes::adopt(std::move(bytes)), &read)) << "bit " << bit;
+    EXPECT_FALSE(read_frame(Bytes::adopt(std::move(bytes)), &read)) << "bit " << bit;
   }
   for (size_t size = 0; size < good.size(); ++size)
-    EXPECT_FALSE(read_frame(decode, good.slice(0, size), &read));
+    EXPECT_FALSE(read_frame(good.slice(0, size), &read));
 }
 
 }  // namespace raftcs::wire

@@ -12,7 +12,7 @@ TEST(Reads, RoundTrip) {
   for (const PeerRead& r :
        {PeerRead{}, PeerRead{false, 1, {}, true}, PeerRead{true, UINT64_MAX, Index(UINT64_MAX)}}) {
     PeerRead read;
-    ASSERT_TRUE(read_frame(&decode_peer_read, encode_peer_read(some_envelope(), r), &read));
+    ASSERT_TRUE(read_frame(encode_peer_read(some_envelope(), r), &read));
     EXPECT_EQ(read, r);
   }
 }
@@ -31,13 +31,12 @@ TEST(Reads, LaterFieldsAreSkipped) {
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerRead read;
-  ASSERT_TRUE(read_frame(&decode_peer_read, buffer.take(0), &read));
+  ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerRead{true, 7, Index(8), false, true}));
 }
 
 TEST(Reads, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_read(some_envelope(), {true, 9, Index(12)}),
-                           &decode_peer_read);
+  expect_damage_is_refused<PeerRead>(encode_peer_read(some_envelope(), {true, 9, Index(12)}));
 }
 
 }  // namespace

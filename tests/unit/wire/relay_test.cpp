@@ -18,12 +18,11 @@ PeerRelay some_relay(size_t parts = 2) {
 TEST(Relay, RoundTrip) {
   for (const PeerRelay& r : {some_relay(), PeerRelay{}, some_relay(kRelayPartsMax)}) {
     PeerRelay read;
-    ASSERT_TRUE(read_frame(&decode_peer_relay, encode_peer_relay(some_envelope(), r), &read));
+    ASSERT_TRUE(read_frame(encode_peer_relay(some_envelope(), r), &read));
     EXPECT_EQ(read, r);
   }
   PeerRelay read;
-  EXPECT_FALSE(read_frame(&decode_peer_relay,
-                          encode_peer_relay(some_envelope(), some_relay(kRelayPartsMax + 1)),
+  EXPECT_FALSE(read_frame(encode_peer_relay(some_envelope(), some_relay(kRelayPartsMax + 1)),
                           &read));
 }
 
@@ -47,12 +46,12 @@ TEST(Relay, LaterFieldsAreSkipped) {
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerRelay read;
-  ASSERT_TRUE(read_frame(&decode_peer_relay, buffer.take(0), &read));
+  ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerRelay{false, 7, false, 1, 0, {{5, RelayWhat::end, Bytes::copy("ab")}}}));
 }
 
 TEST(Relay, EveryDamagedBitAndEveryCutIsRefused) {
-  expect_damage_is_refused(encode_peer_relay(some_envelope(), some_relay(4)), &decode_peer_relay);
+  expect_damage_is_refused<PeerRelay>(encode_peer_relay(some_envelope(), some_relay(4)));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <map>
 #include <msgpack.hpp>
 
+#include "tests/support/peer_bodies.hpp"
 #include "tests/unit/wire/hex.hpp"
 #include "tests/unit/wire/samples.hpp"
 #include "wire/check_codec.hpp"
@@ -32,13 +33,13 @@ Bytes again(const std::string& who, const Bytes& frame) {
   PeerEnvelope envelope;
   DecodeError error;
   std::vector<raft::Message> messages;
-  if (decode_peer_frame(frame, Limits{}, &envelope, &messages, &error))
+  if (decode_peer_as(frame, Limits{}, &envelope, &messages, &error))
     return encode_peer_frame(envelope, messages);
   PeerContact contact;
-  if (decode_peer_contact(frame, Limits{}, &envelope, &contact, &error))
+  if (decode_peer_as(frame, Limits{}, &envelope, &contact, &error))
     return encode_peer_contact(envelope, contact);
   PeerCheck check;
-  if (decode_peer_check(frame, Limits{}, &envelope, &check, &error))
+  if (decode_peer_as(frame, Limits{}, &envelope, &check, &error))
     return encode_peer_check(envelope, check);
   return {};
 }

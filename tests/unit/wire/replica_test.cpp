@@ -14,9 +14,9 @@ TEST(ReplicaFrames, ADissentRoundTripsAndRejectsCorruption) {
        {PeerDissent{}, PeerDissent{ServiceNum(2), kLargest, {{}, kLargest}}}) {
     const Bytes frame = encode_peer_dissent(some_envelope(), sent);
     PeerDissent received;
-    ASSERT_TRUE(read_frame(&decode_peer_dissent, frame, &received));
+    ASSERT_TRUE(read_frame(frame, &received));
     EXPECT_EQ(received, sent);
-    expect_damage_is_refused(frame, &decode_peer_dissent);
+    expect_damage_is_refused<PeerDissent>(frame);
   }
 }
 
@@ -24,7 +24,7 @@ TEST(ReplicaFrames, VerdictsAreBounded) {
   for (const size_t count : {kOverruledMax, kOverruledMax + 1}) {
     PeerDissent dissent{ServiceNum(2), {}, std::vector(count, kLargest)};
     const Bytes frame = encode_peer_dissent(some_envelope(), dissent);
-    EXPECT_EQ(read_frame(&decode_peer_dissent, frame, &dissent), count == kOverruledMax);
+    EXPECT_EQ(read_frame(frame, &dissent), count == kOverruledMax);
   }
 }
 
@@ -32,9 +32,9 @@ TEST(ReplicaFrames, ASkipRoundTripsAndRejectsCorruption) {
   const PeerSkip sent{PeerSkip::Kind::restarted, UINT64_MAX, ServiceNum(2), Index(3)};
   const Bytes frame = encode_peer_skip(some_envelope(), sent);
   PeerSkip received;
-  ASSERT_TRUE(read_frame(&decode_peer_skip, frame, &received));
+  ASSERT_TRUE(read_frame(frame, &received));
   EXPECT_EQ(received, sent);
-  expect_damage_is_refused(frame, &decode_peer_skip);
+  expect_damage_is_refused<PeerSkip>(frame);
 }
 
 }  // namespace

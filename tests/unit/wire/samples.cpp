@@ -2,6 +2,7 @@
 #include "tests/unit/wire/samples.hpp"
 
 #include "raft/membership.hpp"
+#include "tests/support/peer_bodies.hpp"
 #include "tests/unit/wire/hex.hpp"
 
 namespace raftcs::wire {
@@ -274,7 +275,7 @@ Decoded decode(Speaker speaker, const Bytes& frame, const Limits& limits) {
   if (speaker == Speaker::client) d.ok = decode_client_frame(frame, limits, &d.client, &d.error);
   if (speaker == Speaker::server) d.ok = decode_server_frame(frame, limits, &d.server, &d.error);
   if (speaker == Speaker::peer)
-    d.ok = decode_peer_frame(frame, limits, &d.envelope, &d.peer, &d.error);
+    d.ok = decode_peer_as(frame, limits, &d.envelope, &d.peer, &d.error);
   return d;
 }
 

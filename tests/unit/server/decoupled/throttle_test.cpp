@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/decoupled/replicas.hpp"
+#include "support/peer_bodies.hpp"
 #include "tests/unit/server/part_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -144,7 +145,7 @@ TEST_F(ThrottledService, AFollowerReportsALargeBacklogToItsLeader) {  // kTellLa
       wire::PeerEnvelope envelope;
       wire::PeerContact contact;
       wire::DecodeError error;
-      EXPECT_TRUE(wire::decode_peer_contact(sent.frame, {}, &envelope, &contact, &error));
+      EXPECT_TRUE(wire::decode_peer_as(sent.frame, {}, &envelope, &contact, &error));
       EXPECT_EQ(envelope.to, NodeId(2));
       EXPECT_EQ(contact.reason, wire::ContactReason::save_lags);
       texts += contact.text + ";";

@@ -5,6 +5,7 @@
 
 #include "../membership_fixture.hpp"
 #include "support/node_harness.hpp"
+#include "support/peer_bodies.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -108,7 +109,7 @@ class WrongLeaderTest : public MembershipTest {
       wire::PeerEnvelope envelope;
       wire::PeerContact contact;
       wire::DecodeError error;
-      return wire::decode_peer_contact(Bytes::copy(frame), {}, &envelope, &contact, &error) &&
+      return wire::decode_peer_as(Bytes::copy(frame), {}, &envelope, &contact, &error) &&
              contact.reason == wire::ContactReason::time_of_day && contact.index == Index(1) &&
              envelope.to == NodeId(id) && leads(id) == while_leading;
     };

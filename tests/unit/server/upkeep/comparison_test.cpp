@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "support/node_harness.hpp"
+#include "support/peer_bodies.hpp"
 #include "wire/check_codec.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -90,7 +91,7 @@ TEST_F(DivergenceTest, AQuarantineOutlastsTheAgreementOfMembersThatRestarted) {
     wire::PeerCheck check;
     wire::DecodeError error;
     return from == odd &&
-           wire::decode_peer_check(Bytes::copy(frame), wire::Limits(), &envelope, &check, &error);
+           wire::decode_peer_as(Bytes::copy(frame), wire::Limits(), &envelope, &check, &error);
   };
   for (uint64_t id : {odd % 3 + 1, (odd + 1) % 3 + 1}) c().kill(id), c().start(id);
   ASSERT_NE(leader(), odd);

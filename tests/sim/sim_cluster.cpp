@@ -226,12 +226,7 @@ void Cluster::drive(SimNode& n) {
   if (p_.churn && faulty_) leave_alone_with_a_change(n);
   if (n.broken && !e.peer_frames.empty())
     fail("node " + to_string(n.id) + " talks to peers after its disk failed");
-  for (const auto& f : e.peer_frames) {
-    if (p_.old_releases == 0 || f.peer.value > nodes_.size())
-      send_peer(n, f.peer, f.frame);
-    else if (const auto frame = priorities_.between_releases(n, f.peer, f.frame))
-      send_peer(n, f.peer, *frame);
-  }
+  for (const auto& f : e.peer_frames) send_peer(n, f.peer, f.frame);
   for (const auto& f : e.client_frames) send_client(n, f.conn, f.frame);
   for (const auto& line : e.lines) check_line(n, line.text);
   for (const auto& reply : e.local_replies) operation_ended(reply.token, reply.result);

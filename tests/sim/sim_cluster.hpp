@@ -137,7 +137,6 @@ struct Profile {
   // Who should lead (sim_priorities.cpp).
   bool priorities = false;    // they change, and the best member must lead in the end
   bool slow_starts = false;   // of the programs of table services
-  uint32_t old_releases = 0;  // a bit for each node that reports its readiness as release 0.8 does
   // Table services (sim_tables.cpp). Without any, the other fields have no effect.
   uint32_t tables = 0;         // how many, up to 2
   bool hooks = false;          // their code has session hooks

@@ -10,8 +10,6 @@
 #include "raft/membership.hpp"
 #include "server/core/node_state.hpp"
 #include "sim/sim_world.hpp"
-#include "support/peer_bodies.hpp"
-#include "wire/codec.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -32,7 +30,6 @@ void draw_priorities(Profile* p) {
   p->stops = p->stops || r.chance(0.3);
   if (p->tables == 0 && !p->engines && r.chance(0.4)) p->tables = 1;
   p->slow_starts = p->tables > 0 && r.chance(0.8);
-  if (r.chance(0.3)) p->old_releases = static_cast<uint32_t>(r.between(1, (1u << p->nodes) - 1));
 }
 
 SimPriorities::SimPriorities(Cluster& cluster)
@@ -64,34 +61,6 @@ Mono SimPriorities::code_loads_at(const SimNode& n) {
   cluster_.hit("a program started slowly");
   const auto delay_ns = static_cast<DurationNs>(random_.between(kNsPerSecond, kSlowStartMaxNs));
   return loads_until_[n.id] = std::max(loads_until_[n.id], cluster_.now_ + delay_ns);
-}
-
-bool SimPriorities::is_old(NodeId id) const {
-  return (cluster_.p_.old_releases >> (id.value - 1) & 1) != 0;
-}
-
-// Release 0.8 reports no loading, withdraws no report, and reports a refusal only to a leader of a
-// lower priority. It reads a reason that it does not know as a greeting.
-std::optional<Bytes> SimPriorities::between_releases(const SimNode& from, NodeId to,
-                                                     const Bytes& frame) const {
-  wire::PeerEnvelope envelope;
-  wire::PeerContact contact;
-  wire::DecodeError error;
-  if (!wire::decode_peer_as(frame, {}, &envelope, &contact, &error)) return frame;
-  if (contact.reason > wire::ContactReason::code) {
-    if (is_old(from.id)) return std::nullopt;
-    if (is_old(to)) contact.reason = wire::ContactReason::hello;
-  } else if (contact.reason == wire::ContactReason::second_choice && is_old(from.id) &&
-             contact.index.value >= server::kHandicapOnTrial) {
-    const raft::Member* self = raft::find_member(from.node->raft().membership(), from.id);
-    const raft::Member* leader = raft::find_member(from.node->raft().membership(), to);
-    const bool is_preferred = self && leader && self->priority > leader->priority;
-    if (contact.index.value == server::kHandicapNotReady ||
-        (contact.index.value == server::kHandicapRefuses && !is_preferred))
-      return std::nullopt;
-    contact.index = Index();
-  }
-  return wire::encode_peer_contact(envelope, contact);
 }
 
 // --- after healing ------------------------------------------------------------------------------
@@ -173,9 +142,9 @@ SimNode* SimPriorities::await_best(const std::string& after, DurationNs bound_ns
 
 // Another member of the same priority may lead, and learns only later that this one is ready again.
 // A new leader needs a moment to hear of all voters, before it can choose among them.
-SimNode* SimPriorities::await_return(const std::string& after, DurationNs backoff_ns) {
+SimNode* SimPriorities::await_return(const std::string& after) {
   pass(server::kReportLifetimeNs * 10 / 9);
-  const DurationNs bound_ns = backoff_ns + kPriorityCheckNs + 2 * cluster_.election_max();
+  const DurationNs bound_ns = kPriorityCheckNs + 2 * cluster_.election_max();
   if (await_best(after, bound_ns) == nullptr) return nullptr;
   pass(cluster_.election_max());
   return await_best(after, correction_ns());
@@ -238,7 +207,7 @@ void SimPriorities::restart(SimNode& leader) {
   restarted_ = NodeId();
   await("its code has not loaded", kSlowStartMaxNs, [&] {
     if (cluster_.now_ >= loads_until_[leader.id]) return true;
-    if (leader.node->raft().role() == raft::Role::leader && !is_old(leader.id))
+    if (leader.node->raft().role() == raft::Role::leader)
       cluster_.fail("node " + to_string(leader.id) + " leads while it loads its code");
     return false;
   });
@@ -277,10 +246,8 @@ bool SimPriorities::check() {
     leader = await_return("after a drain has ended");
   }
   if (leader != nullptr && can_hand_over()) {
-    // Release 0.8 announces no stop, and may lead too early and hand back. The pause then doubles.
-    const bool may_hand_back = is_old(leader->id) && cluster_.p_.slow_starts;
     restart(*leader);
-    leader = await_return("after a restart", may_hand_back ? 2 * kPriorityCheckNs : 0);
+    leader = await_return("after a restart");
     cluster_.hit("the best member was drained and restarted");
   }
   if (leader != nullptr && can_hand_over() && cluster_.p_.churn) replace(*leader);

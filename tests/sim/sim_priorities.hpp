@@ -1,9 +1,8 @@
-// sim_priorities.hpp: leader priorities, programs that start slowly, and members of release 0.8.
+// sim_priorities.hpp: leader priorities, and programs that start slowly.
 #pragma once
 
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 
 #include "sim/sim_node.hpp"
@@ -20,13 +19,10 @@ class SimPriorities {
 
   void change_priorities();              // again and again, until the faults stop
   Mono code_loads_at(const SimNode& n);  // of a program that the node starts now
-  // What arrives of the frame, if its sender or its receiver stands for release 0.8.
-  std::optional<Bytes> between_releases(const SimNode& from, NodeId to, const Bytes& frame) const;
   // L10. Requires: the cluster has healed. False: an earlier fault may still move leadership.
   bool check();
 
  private:
-  bool is_old(NodeId id) const;
   bool can_end_trials() const;
   bool can_serve(const raft::Member& member) const;
   int best_priority(NodeId without) const;
@@ -34,7 +30,7 @@ class SimPriorities {
   void pass(DurationNs time_ns);
   bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
   SimNode* await_best(const std::string& after, DurationNs bound_ns);
-  SimNode* await_return(const std::string& after, DurationNs backoff_ns = 0);
+  SimNode* await_return(const std::string& after);
   DurationNs correction_ns() const;
   SimNode* check_stays(SimNode* leader);
   void check_successor(const SimNode& former, const std::string& cause);

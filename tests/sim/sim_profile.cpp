@@ -120,7 +120,6 @@ constexpr Field kFields[] = {
     {"link_bytes_per_second", &Profile::link_bytes_per_second},
     {"priorities", &Profile::priorities},
     {"slow_starts", &Profile::slow_starts},
-    {"old_releases", &Profile::old_releases},
     {"tables", &Profile::tables},
     {"hooks", &Profile::hooks},
     {"method_faults", &Profile::method_faults},

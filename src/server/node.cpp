@@ -5,6 +5,7 @@
 
 #include "base/earliest.hpp"
 #include "server/node_impl.hpp"
+#include "wire/handicap_codec.hpp"
 #include "wire/peer_limits.hpp"
 
 namespace raftcs::server {
@@ -137,8 +138,9 @@ void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c,
     if (members_.contacts.admits(e, now)) members_.contacts.note_little_space(e.from, now);
   } else if (c.reason == wire::ContactReason::second_choice) {
     if (!members_.contacts.admits(e, now)) return;
-    members_.contacts.note_second_choice(e.from, c, now);
-    if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(c.index.value);
+    const raft::Handicap handicap = wire::decode_handicap(c.index);
+    members_.contacts.note_handicap(e.from, handicap, now);
+    if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(handicap.unserved);
   } else if (c.reason == wire::ContactReason::handover) {
     if (members_.contacts.admits(e, now)) members_.transfer.handover_announced();
   } else if (c.reason == wire::ContactReason::time_of_day) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/ranking.hpp"
 #include "rsm/ops.hpp"
 #include "server/core/effects.hpp"
 #include "server/core/majority_clock.hpp"
@@ -59,7 +60,12 @@ struct View {
 using ServicesByName = std::map<std::string, rsm::ServiceInfo, std::less<>>;
 using ServiceNameSet = std::set<std::string, std::less<>>;
 using DigestsByService = std::map<ServiceNum, std::vector<wire::ServiceDigest>>;
-using SecondChoiceReports = std::map<NodeId, std::pair<Mono, uint64_t>>;  // time, handicap
+
+struct HandicapReport {
+  Mono received_at;
+  raft::Handicap handicap;
+};
+using HandicapReports = std::map<NodeId, HandicapReport>;
 
 template <class Class>
 struct FieldsOf;
@@ -77,7 +83,7 @@ template <>
 struct FieldsOf<Contacts> {
   Place own;                            // this node's advertised addresses
   std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
-  SecondChoiceReports second_choices;   // see members/leader_priority.hpp
+  HandicapReports handicaps;            // see members/leader_priority.hpp
 };
 
 template <>

@@ -216,11 +216,10 @@ bool NodeState::has_space(NodeId id, Mono at) const {
   return told == little_space.end() || at - told->second > kReportLifetimeNs;
 }
 
-// Earlier releases send 0 for a plugin on trial, and for a refusal.
-uint64_t NodeState::handicap_of(NodeId id, Mono at) const {
-  const auto told = second_choices.find(id);
-  if (told == second_choices.end() || at - told->second.first > kReportLifetimeNs) return 0;
-  return told->second.second == 0 ? kHandicapOnTrial : told->second.second;
+raft::Handicap NodeState::handicap_of(NodeId id, Mono at) const {
+  const auto report = handicaps.find(id);
+  if (report == handicaps.end() || at - report->second.received_at > kReportLifetimeNs) return {};
+  return report->second.handicap;
 }
 
 bool NodeState::majority_has_space(Mono at) const {

@@ -65,12 +65,6 @@ constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's fir
 constexpr DurationNs kReportIntervalNs = kNsPerSecond;
 constexpr DurationNs kReportLifetimeNs = 3 * kReportIntervalNs;
 
-// A member's handicap as leader is 0, the number of services that it could not serve, or one of
-// these. Earlier releases take them for numbers of services, which ranks them alike.
-constexpr uint64_t kHandicapOnTrial = uint64_t{1} << 32;   // a plugin file has never run on it
-constexpr uint64_t kHandicapNotReady = uint64_t{2} << 32;  // it loads code, or lags in applying
-constexpr uint64_t kHandicapRefuses = uint64_t{3} << 32;   // see refuses_leadership()
-
 struct Counters {
   uint64_t requests = 0, queries = 0, replies = 0, pushes = 0;
   uint64_t malformed_client = 0, malformed_peer = 0, foreign_peer = 0;
@@ -166,11 +160,9 @@ struct NodeState {
   // Does the member have disk space, as far as is known?
   bool has_space(NodeId id, Mono now) const;
   bool majority_has_space(Mono now) const;
-  // Whether the member has reported that it should lead only as a last resort
-  // (members/leader_priority.hpp).
-  bool is_second_choice(NodeId id, Mono at) const { return handicap_of(id, at) != 0; }
-  uint64_t handicap_of(NodeId id, Mono now) const;  // as it has reported
-  uint64_t unserved_services() const;               // that this node could not serve as leader
+  // As the member has reported it (members/leader_priority.hpp).
+  raft::Handicap handicap_of(NodeId id, Mono at) const;
+  uint64_t unserved_services() const;  // that this node could not serve as leader
   bool is_alone() const { return view.members.members.size() < 2; }
 
   const Options options;
@@ -208,7 +200,7 @@ struct NodeState {
   const bool& finished = fields_.finished;
   const Place& own = fields_.own;
   const std::map<NodeId, Mono>& little_space = fields_.little_space;
-  const SecondChoiceReports& second_choices = fields_.second_choices;
+  const HandicapReports& handicaps = fields_.handicaps;
   const MajorityClock& majority_clock = fields_.majority_clock;
   const Drain& drain = fields_.drain;
   const bool& stopping = fields_.stopping;

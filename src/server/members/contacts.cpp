@@ -266,7 +266,7 @@ void Contacts::take(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
       if (c.disk == node_.identity.incarnation && admits(e, now)) eligibility_.vouched_for();
       return;
     case wire::ContactReason::ready:
-      if (admits(e, now)) node_.edit(Owner<Contacts>()).second_choices.erase(e.from);
+      if (admits(e, now)) node_.edit(Owner<Contacts>()).handicaps.erase(e.from);
       return;
     case wire::ContactReason::moved:
       return was_moved(e, now);

@@ -36,8 +36,8 @@ class Contacts {
   void note_little_space(NodeId peer, Mono now) {
     node_.edit(Owner<Contacts>()).little_space[peer] = now;
   }
-  void note_second_choice(NodeId peer, const wire::PeerContact& contact, Mono now) {
-    node_.edit(Owner<Contacts>()).second_choices[peer] = {now, contact.index.value};
+  void note_handicap(NodeId peer, const raft::Handicap& handicap, Mono now) {
+    node_.edit(Owner<Contacts>()).handicaps[peer] = {now, handicap};
   }
   void sweep(Mono now);
 

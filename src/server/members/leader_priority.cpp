@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "wire/handicap_codec.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -31,14 +33,15 @@ void LeaderPriority::follow_applying(Mono now) {
     round_ = {commit, now + node_.options.election_timeout_ns, is_overdue};
 }
 
-uint64_t LeaderPriority::find_handicap() const {
-  if (!node_.can_take_part()) return 0;
-  if (node_.refuses_leadership()) return kHandicapRefuses;
+// Returns only the most important field, which is all that a report carries.
+raft::Handicap LeaderPriority::find_handicap() const {
+  if (!node_.can_take_part()) return {};
+  if (node_.refuses_leadership()) return {.refuses = true};
   if (round_.is_late || !node_.loading_code.empty() || !node_.catching_up.empty())
-    return kHandicapNotReady;
-  if (faults_ > 0) return faults_;
+    return {.is_loading = true};
+  if (faults_ > 0) return {.unserved = faults_};
   const CallWatch* calls = node_.environment.calls;
-  return calls != nullptr && calls->any_on_trial() && !node_.is_alone() ? kHandicapOnTrial : 0;
+  return {.is_on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone()};
 }
 
 void LeaderPriority::look(Mono now) {
@@ -46,10 +49,11 @@ void LeaderPriority::look(Mono now) {
   follow_applying(now);
   if (const uint64_t faults = node_.unserved_services(); std::exchange(faults_, faults) < faults)
     since_ = now;
-  if (const uint64_t handicap = find_handicap(); std::exchange(handicap_, handicap) != handicap) {
+  if (const raft::Handicap handicap = find_handicap(); handicap != handicap_) {
+    handicap_ = handicap;
     report_at_ = now;
-    node_.raft.set_second_choice(handicap != 0);
-    node_.raft.set_unready(handicap == kHandicapNotReady, now);
+    node_.raft.set_second_choice(!handicap.is_none());
+    node_.raft.set_unready(handicap.is_loading, now);
   }
   next_ = round_.is_late ? report_at_ : std::min(report_at_, round_.due);
 }
@@ -64,25 +68,24 @@ void LeaderPriority::tick(Mono now) {
   look(now);
   if (now < report_at_) return;
   // The first reports of a node that starts are lost, until its connection to the leader is up.
-  const bool is_starting = handicap_ == kHandicapNotReady || node_.is_restoring();
+  const bool is_starting = handicap_.is_loading || node_.is_restoring();
   const DurationNs gap_ns = is_starting ? node_.options.election_timeout_ns / 4 : kReportIntervalNs;
-  report_at_ = handicap_ != 0 ? now + std::min(gap_ns, kReportIntervalNs) : Mono::never();
+  report_at_ = handicap_.is_none() ? Mono::never() : now + std::min(gap_ns, kReportIntervalNs);
   if (node_.serving()) hand_over_if_better(now);
   report();
   look(now);
 }
 
-// Earlier releases read `ready` as a greeting, which has no effect without an address.
 void LeaderPriority::report() {
   const NodeId leader = node_.view.leader;
   if (!leader || node_.leads() || !node_.can_take_part() || node_.identity.witness) return;
-  if (handicap_ != 0)
-    node_.send_contact(
-        leader, leader,
-        {node_.own.peer_address, wire::ContactReason::second_choice, Index(handicap_), ""});
+  if (!handicap_.is_none())
+    node_.send_contact(leader, leader,
+                       {node_.own.peer_address, wire::ContactReason::second_choice,
+                        wire::encode_handicap(handicap_), ""});
   else if (may_be_listed_)
     node_.send_contact(leader, leader, {"", wire::ContactReason::ready, Index(), ""});
-  may_be_listed_ = handicap_ != 0;
+  may_be_listed_ = !handicap_.is_none();
 }
 
 // Waits kReportLifetimeNs first, so that other members with the same fault have reported it.
@@ -90,13 +93,13 @@ void LeaderPriority::hand_over_if_better(Mono now) {
   const Mono known_at = std::max(since_, node_.serving_since) + kReportLifetimeNs;
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
   if (!transfer_.may_try(now) || node_.stopping) return;
-  const uint64_t faults_max = node_.unserved_services() - 1;
-  const raft::Member* best = transfer_.best_successor(faults_max);
+  const raft::Handicap worst{.unserved = node_.unserved_services() - 1};
+  const raft::Member* best = transfer_.best_successor(worst);
   if (best == nullptr) return;
   again_ = now + kHandOnAgainNs;
   node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +
                                          ": " + node_.why(Trouble::service).text());
-  transfer_.hand_over(now, faults_max);
+  transfer_.hand_over(now, worst);
 }
 
 }  // namespace raftcs::server

@@ -1,9 +1,8 @@
-// leader_priority.hpp: finds this node's handicap as a leader (core/node_state.hpp), and reports
-// it.
+// leader_priority.hpp: finds this node's handicap as a leader (raft/ranking.hpp), and reports it.
 //
-// A node with a handicap campaigns later than the others, and the leader ranks it lower
-// (raft/ranking.hpp). It reports each change at once, also to a new leader, and repeats the report
-// while the handicap lasts. A voter that reports nothing counts as ready.
+// A node with a handicap campaigns later than the others, and the leader ranks it lower. It reports
+// each change at once, also to a new leader, and repeats the report while the handicap lasts. A
+// voter that reports nothing counts as ready.
 //
 // A leader with a faulty service transfers leadership if a voter has fewer faulty services. It
 // backs off after a futile attempt.
@@ -33,14 +32,14 @@ class LeaderPriority {
   };
 
   void follow_applying(Mono now);
-  uint64_t find_handicap() const;
+  raft::Handicap find_handicap() const;
   void report();
   void hand_over_if_better(Mono now);
 
   NodeState& node_;
   LeadershipTransfer& transfer_;
   ApplyRound round_;
-  uint64_t handicap_ = 0;
+  raft::Handicap handicap_;
   bool may_be_listed_;  // the leader may still have a report, perhaps from before a restart
   uint64_t faults_ = 0;
   Mono since_;  // time of the last new fault

@@ -70,9 +70,10 @@ std::vector<raft::Contender> LeadershipTransfer::contenders() const {
   return all;
 }
 
-const raft::Member* LeadershipTransfer::best_successor(uint64_t faults_max) const {
+const raft::Member* LeadershipTransfer::best_successor(
+    const std::optional<raft::Handicap>& worst) const {
   std::vector<raft::Contender> all = contenders();
-  std::erase_if(all, [=](const raft::Contender& each) { return each.handicap > faults_max; });
+  if (worst) std::erase_if(all, [&](const auto& each) { return each.handicap > *worst; });
   for (raft::Contender& each : all) each.was_tried = handed_to_.contains(each.id);
   const raft::Contender* best = raft::best_contender(all);
   return best == nullptr ? nullptr : raft::find_member(node_.raft.membership(), best->id);
@@ -87,10 +88,10 @@ void LeadershipTransfer::membership_changed() {
 }
 
 // Returns true while a transfer is in progress.
-bool LeadershipTransfer::hand_over(Mono now, uint64_t faults_max) {
+bool LeadershipTransfer::hand_over(Mono now, const std::optional<raft::Handicap>& worst) {
   if (!node_.can_take_part() || !node_.leads()) return false;
   if (node_.raft.status().transfer_target) return true;
-  const raft::Member* best = best_successor(faults_max);
+  const raft::Member* best = best_successor(worst);
   if (best == nullptr) return false;
   const NodeId to = best->id;
   if (!handed_to_.insert(to).second) handed_to_ = {to};  // all were tried, so start another round
@@ -152,8 +153,7 @@ void LeadershipTransfer::set_drain(Drain drain) {
 
 void LeadershipTransfer::leader_cannot_serve(uint64_t services) {
   const bool is_drained_follower = node_.drain == Drain::on || node_.drain == Drain::needed;
-  if (is_drained_follower && services > node_.unserved_services() && services < kHandicapOnTrial)
-    set_drain(Drain::needed);
+  if (is_drained_follower && services > node_.unserved_services()) set_drain(Drain::needed);
 }
 
 // Without a table service, no code report would make this leader hand back.
@@ -304,7 +304,6 @@ void LeadershipTransfer::end_transfer(const Status& status) {
       status, text_of(json{{"leader", node_.view.leader.value}, {"transferring_to", op.to.value}}));
 }
 
-// Earlier releases read this as a greeting, which has no effect without an address.
 void LeadershipTransfer::announce_handover() {
   if (const NodeId to = node_.raft.status().transfer_target)
     node_.send_contact(to, to, {"", wire::ContactReason::handover, Index(), ""});

@@ -20,10 +20,10 @@ class LeadershipTransfer {
                      MemberChanges& changes, const StorageLatency& pace);
 
   // Returns the best transfer target (raft/ranking.hpp), or null. It skips voters whose handicap is
-  // above `faults_max`.
-  const raft::Member* best_successor(uint64_t faults_max = UINT64_MAX) const;
+  // above `worst`.
+  const raft::Member* best_successor(const std::optional<raft::Handicap>& worst = {}) const;
   // Returns true while a transfer is in progress.
-  bool hand_over(Mono now, uint64_t faults_max = UINT64_MAX);
+  bool hand_over(Mono now, const std::optional<raft::Handicap>& worst = {});
   // Call this after a change that affects whether this node should lead.
   void look_again(Mono at) { hand_over_at_ = at; }
   bool may_try(Mono now) const { return now >= again_; }

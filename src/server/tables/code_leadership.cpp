@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "wire/handicap_codec.hpp"
+
 namespace raftcs::server {
 
 void CodeLeadership::consider(const std::vector<Successor>& successors, size_t running_services) {
@@ -29,13 +31,13 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
     if (!is_better || voter == voters.end() || !node_.has_space(one.id, node_.now)) continue;
     ranked.push_back(*voter);
     ranked.back().was_tried = one.id == attempt_.target;
-    ranked.back().handicap = 2 * unserved + (one.is_drained ? 1 : 0);  // a drain only breaks a tie
+    ranked.back().handicap = {.unserved = unserved, .is_last_resort = one.is_drained};
   }
   const raft::Contender* best = raft::best_contender(ranked);
   if (best == nullptr) return;
   const NodeId target = best->id;
-  const uint64_t unserved = best->handicap / 2;
-  const bool is_drained = best->handicap % 2 == 1;
+  const uint64_t unserved = best->handicap.unserved;
+  const bool is_drained = best->handicap.is_last_resort;
   attempt_.target = target;
   attempt_.pause_ns =
       std::max(2 * node_.options.election_timeout_ns, std::min(2 * attempt_.pause_ns, kPauseMaxNs));
@@ -47,9 +49,9 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
                           ? ", which has the deployed code and is not drained"
                           : ", which has the deployed code that this node lacks"));
   if (is_drained)  // it refuses leadership unless it knows that the leader serves less
-    node_.send_contact(
-        target, target,
-        {node_.own.peer_address, wire::ContactReason::second_choice, Index(own), ""});
+    node_.send_contact(target, target,
+                       {node_.own.peer_address, wire::ContactReason::second_choice,
+                        wire::encode_handicap({.unserved = own}), ""});
   node_.raft.transfer_leadership(attempt_.target, node_.now);
 }
 

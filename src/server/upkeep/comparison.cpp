@@ -36,6 +36,12 @@ std::string names_of(const std::vector<NodeId>& ids) {
   return text;
 }
 
+// A report of faults can hide a trial for good. A member that refuses leadership or loads code
+// reports its trial when that ends.
+bool may_be_on_trial(const raft::Handicap& reported) {
+  return reported.is_on_trial || reported.unserved > 0;
+}
+
 }  // namespace
 
 void Comparison::send(NodeId to, const wire::PeerCheck& check) {
@@ -216,9 +222,9 @@ bool Comparison::is_awaited() const {
   if (verdict_.decided && !verdict_.wrong.empty()) return true;
   const CallWatch* calls = node_.environment.calls;
   return !node_.digests.empty() || (calls != nullptr && calls->any_on_trial()) ||
-         std::any_of(
-             node_.second_choices.begin(), node_.second_choices.end(),
-             [this](const auto& each) { return node_.is_second_choice(each.first, node_.now); });
+         std::ranges::any_of(node_.handicaps, [this](const auto& each) {
+           return may_be_on_trial(node_.handicap_of(each.first, node_.now));
+         });
 }
 
 // Reports agreement to this node and to the members that may have a plugin file on trial.
@@ -228,8 +234,8 @@ void Comparison::tell_equal() {
   wire::PeerCheck told;
   told.kind = wire::CheckKind::verdict;
   told.replica = *equal_;
-  for (const auto& [member, at] : node_.second_choices)
-    if (node_.is_second_choice(member, node_.now)) send(member, told);
+  for (const auto& [member, report] : node_.handicaps)
+    if (!node_.handicap_of(member, node_.now).is_none()) send(member, told);
 }
 
 void Comparison::are_equal(const wire::ReplicaHash& states) {

@@ -1,7 +1,11 @@
 // leader_priority_test.cpp: a member whose plugin file was not yet compared lets others lead.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "raft/membership.hpp"
 #include "support/node_harness.hpp"
+#include "wire/peer_frame.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -25,6 +29,33 @@ class SecondChoiceTest : public testing::Test {
   uint64_t next_leader() {
     c_.kill(lead_);
     return c_.wait_for_leader();
+  }
+
+  // Gives the leader a report of the follower, with a number from src/wire/README.md.
+  void report(uint64_t follower, uint64_t number) {
+    const raft::Membership& members = c_.node(lead_).raft().membership();
+    const wire::PeerEnvelope envelope{cluster_id(), NodeId(follower), NodeId(lead_),
+                                      raft::find_member(members, NodeId(follower))->incarnation};
+    const wire::PeerContact contact{"", wire::ContactReason::second_choice, Index(number), ""};
+    c_.node(lead_).peer_frame(wire::encode_peer_contact(envelope, contact), c_.now());
+  }
+  Uuid cluster_id() { return frames_within(500 * kMs).at(0).envelope.cluster; }
+  std::vector<wire::PeerFrame> frames_within(DurationNs time_ns) {
+    std::vector<wire::PeerFrame> frames;
+    c_.loses = [&frames](uint64_t, std::string_view frame) {
+      wire::DecodeError error;
+      frames.push_back(wire::decode_peer_frame(Bytes::copy(frame), {}, &error).value());
+      return false;
+    };
+    c_.run(time_ns);
+    c_.loses = nullptr;
+    return frames;
+  }
+  int64_t comparisons_within(DurationNs time_ns) {
+    return std::ranges::count_if(frames_within(time_ns), [](const wire::PeerFrame& frame) {
+      const auto* check = std::get_if<wire::PeerCheck>(&frame.body);
+      return check != nullptr && check->kind == wire::CheckKind::ask;
+    });
   }
 
   NodeHarness c_;
@@ -64,6 +95,29 @@ TEST_F(SecondChoiceTest, AMemberWhosePluginWasComparedLeadsLikeTheOthers) {
     c_.run(2 * kNsPerSecond);
   }
   EXPECT_GT(led, 0);
+}
+
+constexpr uint64_t kOnTrial = uint64_t{1} << 32;
+constexpr uint64_t kOneFault = 1;  // with or without a trial
+
+TEST_F(SecondChoiceTest, AFaultDoesNotImproveTheRankOfAVoterOnTrial) {
+  const uint64_t faulty = lead_ % 3 + 1, healthy = faulty % 3 + 1;
+  report(faulty, kOneFault);
+  report(healthy, kOnTrial);
+  ASSERT_TRUE(c_.admin(lead_, "transfer", "{}").status.is_ok());
+  EXPECT_EQ(c_.wait_for_leader(), healthy);
+}
+
+TEST_F(SecondChoiceTest, ADrainStartsNoComparisonInAnIdleCluster) {
+  ASSERT_TRUE(c_.admin(lead_ % 3 + 1, "drain").status.is_ok());
+  EXPECT_EQ(comparisons_within(4 * kNsPerSecond), 0);
+}
+
+TEST_F(SecondChoiceTest, APossibleTrialStartsComparisonsInAnIdleCluster) {
+  for (const uint64_t number : {kOnTrial, kOneFault}) {
+    report(lead_ % 3 + 1, number);
+    EXPECT_GT(comparisons_within(2 * kNsPerSecond), 0) << number;
+  }
 }
 
 }  // namespace

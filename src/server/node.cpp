@@ -25,9 +25,9 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     : node_(options, identity, image, environment, now),
       clients_(node_),
       members_(node_, clients_, image, now),
-      sessions_(node_, clients_, members_.transfer, now),
+      sessions_(node_, clients_, members_.handover, now),
       upkeep_(node_, clients_, members_, now),
-      services_(node_, clients_, sessions_),
+      services_(node_, clients_, sessions_, members_.handover),
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
       log_retention_(node_, image),
@@ -142,7 +142,7 @@ void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c,
     members_.contacts.note_handicap(e.from, handicap, now);
     if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(handicap.unserved);
   } else if (c.reason == wire::ContactReason::handover) {
-    if (members_.contacts.admits(e, now)) members_.transfer.handover_announced();
+    if (members_.contacts.admits(e, now)) members_.handover.end_backoff(HandoverReason::priority);
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {
@@ -366,7 +366,7 @@ void Node::Impl::key_refused(const net::RefusedKey& refused, Mono now) {
 }
 
 void Node::Impl::begin_stop(Mono now) {
-  checkpoints_.begin_stop(node_.leads() && members_.transfer.best_successor() == nullptr, now);
+  checkpoints_.begin_stop(node_.leads() && members_.handover.best_successor() == nullptr, now);
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
 }
 

@@ -7,16 +7,11 @@
 #include "wire/handicap_codec.hpp"
 
 namespace raftcs::server {
-namespace {
-
-constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed transfer
-
-}  // namespace
 
 // A node that starts does not know its services until it has replayed its log, so it begins late.
-LeaderPriority::LeaderPriority(NodeState& node, LeadershipTransfer& transfer)
+LeaderPriority::LeaderPriority(NodeState& node, Handover& handover)
     : node_(node),
-      transfer_(transfer),
+      handover_(handover),
       round_{.goal = node.raft.commit_index(), .due = node.now},
       may_be_listed_(node.raft.last_index() > Index(1)) {}
 
@@ -91,15 +86,14 @@ void LeaderPriority::report() {
 // Waits kReportLifetimeNs first, so that other members with the same fault have reported it.
 void LeaderPriority::hand_over_if_better(Mono now) {
   const Mono known_at = std::max(since_, node_.serving_since) + kReportLifetimeNs;
-  if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
-  if (!transfer_.may_try(now) || node_.stopping) return;
+  if (!node_.has(Trouble::service) || now < known_at) return;
+  if (!handover_.is_due(HandoverReason::service_fault, now) || node_.stopping) return;
   const raft::Handicap worst{.unserved = node_.unserved_services() - 1};
-  const raft::Member* best = transfer_.best_successor(worst);
+  const raft::Member* best = handover_.best_successor(worst);
   if (best == nullptr) return;
-  again_ = now + kHandOnAgainNs;
   node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +
                                          ": " + node_.why(Trouble::service).text());
-  transfer_.hand_over(now, worst);
+  handover_.transfer_to_best(HandoverReason::service_fault, now, worst);
 }
 
 }  // namespace raftcs::server

@@ -4,19 +4,18 @@
 // each change at once, also to a new leader, and repeats the report while the handicap lasts. A
 // voter that reports nothing counts as ready.
 //
-// A leader with a faulty service transfers leadership if a voter has fewer faulty services. It
-// backs off after a futile attempt.
+// A leader with a faulty service transfers leadership if a voter has fewer faulty services.
 //
 // Threads: none.
 #pragma once
 
-#include "server/members/leadership_transfer.hpp"
+#include "server/members/handover.hpp"
 
 namespace raftcs::server {
 
 class LeaderPriority {
  public:
-  LeaderPriority(NodeState& node, LeadershipTransfer& transfer);
+  LeaderPriority(NodeState& node, Handover& handover);
 
   void look(Mono now);  // call after any change that affects the handicap
   void leader_changed(Mono now);
@@ -37,7 +36,7 @@ class LeaderPriority {
   void hand_over_if_better(Mono now);
 
   NodeState& node_;
-  LeadershipTransfer& transfer_;
+  Handover& handover_;
   ApplyRound round_;
   raft::Handicap handicap_;
   bool may_be_listed_;  // the leader may still have a report, perhaps from before a restart
@@ -45,7 +44,6 @@ class LeaderPriority {
   Mono since_;  // time of the last new fault
   Mono report_at_ = Mono::never();
   Mono next_ = Mono::never();
-  Mono again_;  // earliest time of the next transfer attempt
 };
 
 }  // namespace raftcs::server

@@ -1,6 +1,6 @@
 // leadership_transfer.cpp: see leadership_transfer.hpp.
 //
-// Every choice of a successor uses the ranking in raft/ranking.hpp.
+// This file decides when to transfer. Handover chooses the successor and paces the attempts.
 //
 // A leader transfers leadership to the best voter while it is draining or stopping, its apply
 // thread is stalled or restoring a snapshot, or its state has diverged. It retries each voter in
@@ -40,64 +40,19 @@ constexpr DurationNs kHandOverAgainNs = kNsPerSecond;
 constexpr DurationNs kDrainWaitNs = 10 * kNsPerSecond;
 constexpr size_t kDrainsMax = 256;
 constexpr size_t kTransfersWaitingMax = 64;
-constexpr DurationNs kPreferMaxNs = 300 * kNsPerSecond;
-constexpr DurationNs kPreferForgetNs = 30 * kNsPerSecond;  // after the end of a pause
 
 }  // namespace
 
 LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
-                                       MemberChanges& changes, const StorageLatency& pace)
+                                       MemberChanges& changes, Handover& handover)
     : node_(node),
       clients_(clients),
       eligibility_(eligibility),
       changes_(changes),
-      pace_(pace),
+      handover_(handover),
       transfers_(clients, AnsweredBy::node, kTransfersWaitingMax,
                  "too many calls are waiting for this transfer"),
       drains_(clients, AnsweredBy::node, kDrainsMax, "too many drain calls wait already") {}
-
-// Returns the reachable voters with valid data.
-std::vector<raft::Contender> LeadershipTransfer::contenders() const {
-  std::vector<raft::Contender> all = node_.raft.contenders();
-  std::erase_if(all, [this](const raft::Contender& each) {
-    return !each.is_reachable || node_.out_of_service.contains(each.id);
-  });
-  for (raft::Contender& each : all) {
-    each.has_space = node_.has_space(each.id, node_.now);
-    each.handicap = node_.handicap_of(each.id, node_.now);
-    each.is_slow = pace_.is_slow(each.id);
-  }
-  return all;
-}
-
-const raft::Member* LeadershipTransfer::best_successor(
-    const std::optional<raft::Handicap>& worst) const {
-  std::vector<raft::Contender> all = contenders();
-  if (worst) std::erase_if(all, [&](const auto& each) { return each.handicap > *worst; });
-  for (raft::Contender& each : all) each.was_tried = handed_to_.contains(each.id);
-  const raft::Contender* best = raft::best_contender(all);
-  return best == nullptr ? nullptr : raft::find_member(node_.raft.membership(), best->id);
-}
-
-// A leader that loses its vote hands over as soon as that is committed.
-void LeadershipTransfer::membership_changed() {
-  const raft::Member* self = node_.self();
-  if (!node_.leads() || (self != nullptr && self->role == raft::MemberRole::voter)) return;
-  const raft::Member* best = best_successor();
-  node_.raft.name_successor(best != nullptr ? best->id : NodeId());
-}
-
-// Returns true while a transfer is in progress.
-bool LeadershipTransfer::hand_over(Mono now, const std::optional<raft::Handicap>& worst) {
-  if (!node_.can_take_part() || !node_.leads()) return false;
-  if (node_.raft.status().transfer_target) return true;
-  const raft::Member* best = best_successor(worst);
-  if (best == nullptr) return false;
-  const NodeId to = best->id;
-  if (!handed_to_.insert(to).second) handed_to_ = {to};  // all were tried, so start another round
-  again_ = now + 2 * node_.options.election_timeout_ns;
-  return node_.raft.transfer_leadership(to, now) == raft::Refusal::none;
-}
 
 void LeadershipTransfer::began(Mono now) {
   if (node_.drain == Drain::needed) {
@@ -112,8 +67,6 @@ void LeadershipTransfer::began(Mono now) {
 }
 
 void LeadershipTransfer::lost() {
-  handed_to_.clear();
-  again_ = Mono();
   prefer_at_ = Mono::never();
   if (node_.drain == Drain::last_resort) set_drain(Drain::on);
   if (!drain_is_open_) answer_drains(Status::ok());
@@ -134,8 +87,9 @@ void LeadershipTransfer::drive(Mono now) {
 void LeadershipTransfer::keep_handing_over(Mono now) {
   const bool wanted = node_.should_not_lead();
   hand_over_at_ = wanted ? now + kHandOverAgainNs : Mono::never();
-  if (!wanted) handed_to_.clear();
-  if (wanted && now >= again_) hand_over(now);
+  if (!wanted) handover_.forget_tried_voters();
+  if (wanted && handover_.is_due(HandoverReason::urgent, now))
+    handover_.transfer_to_best(HandoverReason::urgent, now);
   if (now < drains_until_) return;
   answer_drains({RAFTCS_ERR_TIMED_OUT,
                  "no other member has taken over the leadership yet; this node keeps trying and "
@@ -181,7 +135,7 @@ void LeadershipTransfer::decide_drain(Mono now) {
   drain_is_open_ = node_.can_take_part() && (leads ? !node_.serving() : !node_.view.leader) &&
                    now < drains_until_;
   if (drain_is_open_) return;
-  if (leads && !best_successor())
+  if (leads && !handover_.best_successor())
     return answer_drains(
         {RAFTCS_ERR_BAD_STATE, "no other voting member is available to lead; see: raftcs status"});
   if (leads && node_.drain == Drain::last_resort)
@@ -205,14 +159,15 @@ void LeadershipTransfer::answer_drains(const Status& status) {
 void LeadershipTransfer::begin_stop(Mono now) {
   node_.edit(Owner<LeadershipTransfer>()).stopping = true;
   stop_deadline_ = now + 2 * node_.options.election_timeout_ns;
-  handing_over_ = hand_over(now);
+  handing_over_ = handover_.transfer_to_best(HandoverReason::urgent, now);
   announce_handover();
 }
 
 bool LeadershipTransfer::may_stop(Mono now) {
   if (!handing_over_ || !node_.can_take_part() || now >= stop_deadline_) return true;
   if (node_.raft.role() != raft::Role::leader) return static_cast<bool>(node_.raft.leader());
-  hand_over(now);  // a transfer that failed is tried again, perhaps with another node
+  // A transfer that has failed is tried again, perhaps with another node.
+  handover_.transfer_to_best(HandoverReason::urgent, now);
   return false;
 }
 
@@ -221,7 +176,8 @@ bool LeadershipTransfer::may_stop(Mono now) {
 void LeadershipTransfer::asked(const AdminOrigin& origin, const json& args, Mono now) {
   auto refuse = [&](Status status) { clients_.answer(origin, std::move(status), {}); };
   NodeId to(number_arg(args, "to"));
-  if (const raft::Member* best = best_successor(); best && !args.contains("to")) to = best->id;
+  if (const raft::Member* best = handover_.best_successor(); best && !args.contains("to"))
+    to = best->id;
   if (!to && !args.contains("to"))
     return refuse({RAFTCS_ERR_NOT_FOUND, "no other voter is up to take leadership"});
   const raft::Member* m = raft::find_member(node_.view.members, to);
@@ -285,16 +241,15 @@ void LeadershipTransfer::drive_transfer(Mono now) {
                          "node " + to_string(op.to) + " did not take over in time (" + why +
                              "); node " + to_string(node_.identity.node) + " remains the leader"});
   }
-  if (attempt_runs || now < again_ || now >= op.deadline) return;
+  if (!handover_.is_due(HandoverReason::urgent, now) || now >= op.deadline) return;
   // Do not start an attempt that could end after the deadline, when no caller waits any more.
   if (op.tried && now + node_.options.election_timeout_ns > op.deadline) return;
   op.tried = true;
-  const raft::Refusal refusal = node_.raft.transfer_leadership(op.to, now);
+  const raft::Refusal refusal = handover_.transfer_to(op.to, HandoverReason::urgent, now);
   if (refusal == raft::Refusal::invalid)
     return end_transfer(
         {RAFTCS_ERR_NOT_MEMBER, "node " + to_string(op.to) + " does not vote any more"});
   announce_handover();
-  again_ = now + 2 * node_.options.election_timeout_ns;
 }
 
 void LeadershipTransfer::end_transfer(const Status& status) {
@@ -309,16 +264,9 @@ void LeadershipTransfer::announce_handover() {
     node_.send_contact(to, to, {"", wire::ContactReason::handover, Index(), ""});
 }
 
-void LeadershipTransfer::leader_changed(Mono now) {
-  if (now >= backoff_.settled_at) backoff_ = {};
-  const bool target_leads = backoff_.target && node_.view.leader == backoff_.target;
-  backoff_.settled_at = target_leads ? now + kPreferNs : Mono::never();
-}
-
 // Transfers leadership to the best voter, if that is fit and has a higher priority.
 //
-// Attempts back off, because each pauses commands if it fails, or if its target soon crashes or
-// returns leadership. The back-off ends once the target has led for a while, or announces that it
+// The back-off also ends when another voter becomes the best, or when a leader announces that it
 // hands over only because it was asked to, or is stopped.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
@@ -327,11 +275,12 @@ void LeadershipTransfer::prefer(Mono now) {
   if (self == nullptr || !node_.serving() || node_.stopping || node_.is_draining() || op_ ||
       changes_.running())
     return;
-  const std::vector<raft::Contender> all = contenders();
+  const std::vector<raft::Contender> all = handover_.contenders();
   const raft::Contender* best = raft::best_contender(all);
   if (best == nullptr || !best->is_fit() || best->priority <= self->priority) return;
-  if (best->id != backoff_.target || now >= backoff_.until + kPreferForgetNs) backoff_ = {best->id};
-  if (now < backoff_.until) return;
+  if (best->id != handover_.last_target(HandoverReason::priority))
+    handover_.end_backoff(HandoverReason::priority);
+  if (!handover_.is_due(HandoverReason::priority, now)) return;
   // A voter that has just become reachable may have yet to report that it is not ready.
   if (!seen) {
     preferred_ = best->id;
@@ -340,9 +289,7 @@ void LeadershipTransfer::prefer(Mono now) {
   if (seen != best->id) return;
   node_.log_line(RAFTCS_LOG_INFO,
                  "node " + to_string(best->id) + " has a higher priority and is given leadership");
-  backoff_.pause_ns = std::clamp(2 * backoff_.pause_ns, kPreferNs, kPreferMaxNs);
-  backoff_.until = now + backoff_.pause_ns;
-  node_.raft.transfer_leadership(best->id, now);
+  handover_.transfer_to(best->id, HandoverReason::priority, now);
 }
 
 }  // namespace raftcs::server

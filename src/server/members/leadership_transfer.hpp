@@ -3,36 +3,25 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
-#include <vector>
 
 #include "server/core/waiting_calls.hpp"
 #include "server/members/eligibility.hpp"
+#include "server/members/handover.hpp"
 #include "server/members/member_changes.hpp"
-#include "server/members/storage_latency.hpp"
 
 namespace raftcs::server {
 
 class LeadershipTransfer {
  public:
   LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
-                     MemberChanges& changes, const StorageLatency& pace);
+                     MemberChanges& changes, Handover& handover);
 
-  // Returns the best transfer target (raft/ranking.hpp), or null. It skips voters whose handicap is
-  // above `worst`.
-  const raft::Member* best_successor(const std::optional<raft::Handicap>& worst = {}) const;
-  // Returns true while a transfer is in progress.
-  bool hand_over(Mono now, const std::optional<raft::Handicap>& worst = {});
   // Call this after a change that affects whether this node should lead.
   void look_again(Mono at) { hand_over_at_ = at; }
-  bool may_try(Mono now) const { return now >= again_; }
 
   void began(Mono now);  // this node has started serving as leader
   void lost();           // this node has lost leadership
-  void membership_changed();
-  void leader_changed(Mono now);
-  void handover_announced() { backoff_ = {}; }
   void tick(Mono now);
   void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
@@ -62,14 +51,7 @@ class LeadershipTransfer {
     Mono deadline;
     bool tried = false;
   };
-  struct Backoff {  // of the transfers by priority
-    NodeId target{};
-    DurationNs pause_ns = 0;
-    Mono until{};
-    Mono settled_at = Mono::never();  // if the target still leads then
-  };
 
-  std::vector<raft::Contender> contenders() const;
   void keep_handing_over(Mono now);
   void set_drain(Drain drain);
   void review_last_resort(Mono now);
@@ -82,15 +64,12 @@ class LeadershipTransfer {
   Clients& clients_;
   Eligibility& eligibility_;
   MemberChanges& changes_;
-  const StorageLatency& pace_;
+  Handover& handover_;
   Mono hand_over_at_ = Mono::never();  // next attempt, if this node should not lead
-  std::set<NodeId> handed_to_;         // targets tried without success in this leadership
-  Mono again_;                         // earliest next attempt; each one blocks proposals
   std::optional<Transfer> op_;
   WaitingCalls<> transfers_;  // the callers that wait for op_
   Mono prefer_at_ = Mono::never();
   NodeId preferred_;  // was the best a moment ago, and must be so again at prefer_at_
-  Backoff backoff_;
   WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();
   Mono review_at_ = Mono::never();  // of Drain::needed and Drain::last_resort

@@ -52,7 +52,7 @@ MembersFacts Members::facts(Mono now) const {
 void Members::leader_changed(Mono now) {
   if (standing.is_refused()) standing.update();
   clocks.leader_changed(now);
-  transfer.leader_changed(now);
+  handover.leader_changed(now);
   second_choice.leader_changed(now);
   if (node_.view.leader) leaderless.tick(now);
 }
@@ -64,6 +64,7 @@ void Members::began_serving(Mono now) {
 }
 
 void Members::lost_leadership() {
+  handover.lost_leadership();
   transfer.lost();
   slow_disk.lost();
   absences.lost(node_.now);

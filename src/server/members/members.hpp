@@ -26,9 +26,10 @@ struct Members {
         clocks(node),
         leaderless(node, standing, eligibility, contacts, now),
         changes(node, clients, contacts),
-        transfer(node, clients, eligibility, changes, pace),
-        slow_disk(node, eligibility, transfer, pace),
-        second_choice(node, transfer),
+        handover(node, pace),
+        transfer(node, clients, eligibility, changes, handover),
+        slow_disk(node, eligibility, handover, pace),
+        second_choice(node, handover),
         healing(node, standing, contacts, changes, now),
         lease(node, clients),
         node_(node) {
@@ -61,7 +62,7 @@ struct Members {
   void membership_changed(const raft::Membership& before, Mono now) {
     contacts.membership_changed(before, now);
     healing.look_for_returning(now);
-    transfer.membership_changed();
+    handover.membership_changed();
   }
   void leader_changed(Mono now);
   void won(Mono now) { absences.began(now); }  // elected, but not serving yet
@@ -81,6 +82,7 @@ struct Members {
   Leaderless leaderless;
   MemberChanges changes;
   StorageLatency pace;
+  Handover handover;
   LeadershipTransfer transfer;
   SlowDisk slow_disk;
   LeaderPriority second_choice;

@@ -1,7 +1,6 @@
 // slow_disk.cpp: see slow_disk.hpp.
 #include "server/members/slow_disk.hpp"
 
-#include <algorithm>
 #include <string>
 
 #include "raft/membership.hpp"
@@ -11,8 +10,6 @@ namespace {
 
 constexpr int64_t kQuickTimes = 4;        // a fast write takes at most slow_ns_ divided by this
 constexpr uint32_t kQuickWritesMin = 50;  // consecutive fast writes that clear the fault
-constexpr DurationNs kPauseMinNs = 30 * kNsPerSecond;
-constexpr DurationNs kPauseMaxNs = 300 * kNsPerSecond;
 
 std::string ms_text(DurationNs ns) {
   const int64_t tenths = ns / (kNsPerMs / 10);
@@ -35,10 +32,8 @@ void SlowDisk::turn(Mono now) {
   for (const raft::PeerProgress& p : status.peers) pace_.stored(p.id, p.match, now);
   if (!pace_.finish(now) || !pace_.is_slow(node_.identity.node)) return;
   if (!node_.has(Trouble::slow_disk)) tell();
-  if (now < again_ || node_.stopping) return;
-  pause_ns_ = std::clamp(2 * pause_ns_, kPauseMinNs, kPauseMaxNs);
-  again_ = now + pause_ns_;
-  transfer_.hand_over(now);
+  if (!node_.stopping && handover_.is_due(HandoverReason::slow_disk, now))
+    handover_.transfer_to_best(HandoverReason::slow_disk, now);
 }
 
 void SlowDisk::tell() {

@@ -4,21 +4,21 @@
 //
 // If all disks are equally slow, the leader stays. Commands wait during a transfer, so failed
 // attempts back off. An intermittently slow disk moves leadership once: leadership returns only for
-// a higher priority, and that backs off too (leadership_transfer.cpp).
+// a higher priority, and that backs off too (handover.hpp).
 //
 // Threads: none.
 #pragma once
 
-#include "server/members/leadership_transfer.hpp"
+#include "server/members/eligibility.hpp"
+#include "server/members/handover.hpp"
 #include "server/members/storage_latency.hpp"
 
 namespace raftcs::server {
 
 class SlowDisk {
  public:
-  SlowDisk(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer,
-           StorageLatency& pace)
-      : node_(node), eligibility_(eligibility), transfer_(transfer), pace_(pace) {}
+  SlowDisk(NodeState& node, Eligibility& eligibility, Handover& handover, StorageLatency& pace)
+      : node_(node), eligibility_(eligibility), handover_(handover), pace_(pace) {}
 
   void turn(Mono now);             // call after Raft has sent entries and processed responses
   void lost() { pace_.clear(); }   // this node has lost leadership
@@ -29,12 +29,10 @@ class SlowDisk {
 
   NodeState& node_;
   Eligibility& eligibility_;
-  LeadershipTransfer& transfer_;
+  Handover& handover_;
   StorageLatency& pace_;
   DurationNs slow_ns_ = 0;     // write latency when the disk was found slow
   uint32_t quick_writes_ = 0;  // consecutive fast writes
-  Mono again_;                 // earliest time of the next transfer attempt
-  DurationNs pause_ns_ = 0;
 };
 
 }  // namespace raftcs::server

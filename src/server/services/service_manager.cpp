@@ -8,7 +8,8 @@
 
 namespace raftcs::server {
 
-ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sessions)
+ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sessions,
+                               Handover& handover)
     : offers(node),
       catalog(node, clients, sessions.proposals, offers),
       upgrades(node, clients, sessions.proposals, offers),
@@ -20,7 +21,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       lists(node, clients, sessions.table, offers),
       statuses(node, clients),
       leaders_plugins(node, offers, replicas),
-      table_services(node, clients, sessions),
+      table_services(node, clients, sessions, handover),
       deployments(node, clients, table_services),
       quota(node, clients, sessions.proposals, offers, table_services),
       keys(node, clients, sessions.proposals),

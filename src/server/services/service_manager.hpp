@@ -26,7 +26,7 @@ namespace raftcs::server {
 
 class ServiceManager {
  public:
-  ServiceManager(NodeState& node, Clients& clients, Sessions& sessions);
+  ServiceManager(NodeState& node, Clients& clients, Sessions& sessions, Handover& handover);
 
   void restored(const Restored& state);
   void applied(ApplyDone& done, Mono now);

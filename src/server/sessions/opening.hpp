@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/members/leadership_transfer.hpp"
+#include "server/members/handover.hpp"
 #include "server/sessions/liveness.hpp"
 #include "server/sessions/pushes.hpp"
 
@@ -14,12 +14,12 @@ namespace raftcs::server {
 
 class Opening {
  public:
-  Opening(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
+  Opening(NodeState& node, Clients& clients, const Handover& handover,
           SessionTable& sessions, Proposals& proposals, Admission& admission, Pushes& pushes,
           Liveness& liveness, Revocation& revocation)
       : node_(node),
         clients_(clients),
-        transfer_(transfer),
+        handover_(handover),
         sessions_(sessions),
         proposals_(proposals),
         admission_(admission),
@@ -83,7 +83,7 @@ class Opening {
 
   NodeState& node_;
   Clients& clients_;
-  const LeadershipTransfer& transfer_;
+  const Handover& handover_;
   SessionTable& sessions_;
   Proposals& proposals_;
   Admission& admission_;

@@ -275,7 +275,7 @@ void Replies::refuse(const QueryItem& item, raftcs_status_t status, uint64_t ret
 // This node's state machine cannot serve. The error is final only if no other node can take over.
 raftcs_status_t Replies::redirect_status() const {
   if (node_.view.leader && node_.view.leader != node_.identity.node) return RAFTCS_ERR_NOT_LEADER;
-  return transfer_.best_successor() ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_PLUGIN_FAILED;
+  return handover_.best_successor() ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_PLUGIN_FAILED;
 }
 
 }  // namespace raftcs::server

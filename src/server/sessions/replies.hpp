@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/admission/admission.hpp"
-#include "server/members/leadership_transfer.hpp"
+#include "server/members/handover.hpp"
 #include "server/metering/call_meter.hpp"
 #include "server/sessions/early_queries.hpp"
 #include "server/sessions/renewal.hpp"
@@ -24,12 +24,12 @@ Admission::Asker asker_of(const QueryItem& item);
 
 class Replies {
  public:
-  Replies(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
+  Replies(NodeState& node, Clients& clients, const Handover& handover,
           SessionTable& sessions, Admission& admission, const Renewal& renewal, CallMeter& meter,
           TimeBudgets& budgets)
       : node_(node),
         clients_(clients),
-        transfer_(transfer),
+        handover_(handover),
         sessions_(sessions),
         admission_(admission),
         renewal_(renewal),
@@ -62,7 +62,7 @@ class Replies {
 
   NodeState& node_;
   Clients& clients_;
-  const LeadershipTransfer& transfer_;
+  const Handover& handover_;
   SessionTable& sessions_;
   Admission& admission_;
   const Renewal& renewal_;

@@ -32,7 +32,7 @@ WorkerUsage::SessionNames names_of(const Session* session) {
 
 }  // namespace
 
-Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer, Mono now)
+Sessions::Sessions(NodeState& node, Clients& clients, const Handover& handover, Mono now)
     : admission(admission_limits(node.options)),
       table(node, clients),
       proposals(node, admission),
@@ -40,10 +40,10 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       pushes(node, clients, table, proposals, revocation),
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
-      opening(node, clients, transfer, table, proposals, admission, pushes, liveness, revocation),
+      opening(node, clients, handover, table, proposals, admission, pushes, liveness, revocation),
       usage(node, clients, [this](SessionNum num) { return names_of(table.find(num)); }),
       meter(node, usage),
-      replies(node, clients, transfer, table, admission, renewal, meter, budgets),
+      replies(node, clients, handover, table, admission, renewal, meter, budgets),
       node_(node) {}
 
 void Sessions::tick(Mono now) {

@@ -15,7 +15,7 @@
 namespace raftcs::server {
 
 struct Sessions {
-  Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer, Mono now);
+  Sessions(NodeState& node, Clients& clients, const Handover& handover, Mono now);
 
   void tick(Mono now);
   Mono next() const;

@@ -8,8 +8,8 @@
 namespace raftcs::server {
 
 void CodeLeadership::consider(const std::vector<Successor>& successors, size_t running_services) {
-  constexpr DurationNs kPauseMaxNs = 30 * kNsPerSecond;
-  if (!node_.serving() || node_.stopping || node_.now < attempt_.again_at) return;
+  if (!node_.serving() || node_.stopping) return;
+  if (!handover_.is_due(HandoverReason::code, node_.now)) return;
   const uint64_t own = node_.unserved_services();
   const bool is_last_resort = node_.drain == Drain::last_resort;
   const std::vector<raft::Contender> voters = node_.raft.contenders();
@@ -30,7 +30,7 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
     const bool is_better = unserved < own || (unserved == own && wins_tie);
     if (!is_better || voter == voters.end() || !node_.has_space(one.id, node_.now)) continue;
     ranked.push_back(*voter);
-    ranked.back().was_tried = one.id == attempt_.target;
+    ranked.back().was_tried = one.id == handover_.last_target(HandoverReason::code);
     ranked.back().handicap = {.unserved = unserved, .is_last_resort = one.is_drained};
   }
   const raft::Contender* best = raft::best_contender(ranked);
@@ -38,11 +38,6 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
   const NodeId target = best->id;
   const uint64_t unserved = best->handicap.unserved;
   const bool is_drained = best->handicap.is_last_resort;
-  attempt_.target = target;
-  attempt_.pause_ns =
-      std::max(2 * node_.options.election_timeout_ns, std::min(2 * attempt_.pause_ns, kPauseMaxNs));
-  attempt_.again_at = node_.now + attempt_.pause_ns;
-  if (node_.raft.status().transfer_target) return;
   node_.log_line(RAFTCS_LOG_WARNING,
                  "transferring leadership to member " + to_string(target) +
                      (is_last_resort && unserved == own
@@ -52,7 +47,7 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
     node_.send_contact(target, target,
                        {node_.own.peer_address, wire::ContactReason::second_choice,
                         wire::encode_handicap({.unserved = own}), ""});
-  node_.raft.transfer_leadership(attempt_.target, node_.now);
+  handover_.transfer_to(target, HandoverReason::code, node_.now);
 }
 
 }  // namespace raftcs::server

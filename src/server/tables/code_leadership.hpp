@@ -9,27 +9,29 @@
 
 #include <vector>
 
-#include "server/tables/deployer.hpp"
+#include "server/members/handover.hpp"
 
 namespace raftcs::server {
 
+// A voter that would serve a service better than this leader, or as well as a drained leader.
+struct Successor {
+  NodeId id{};
+  uint64_t unserved = 0;   // as in its report
+  bool activates = false;  // else it has the active code, which the leader lacks
+  bool lacks_active = false;
+  bool is_drained = false;
+};
+
 class CodeLeadership {
  public:
-  explicit CodeLeadership(NodeState& node) : node_(node) {}
+  CodeLeadership(NodeState& node, Handover& handover) : node_(node), handover_(handover) {}
 
-  void began_serving() { attempt_ = {}; }
   void consider(const std::vector<Successor>& successors,
                 size_t running_services);  // those of all services
 
  private:
-  struct Attempt {  // each one blocks proposals for a while
-    NodeId target{};
-    DurationNs pause_ns = 0;
-    Mono again_at{};
-  };
-
   NodeState& node_;
-  Attempt attempt_;
+  Handover& handover_;
 };
 
 }  // namespace raftcs::server

@@ -14,18 +14,10 @@
 #include <string>
 #include <vector>
 
+#include "server/tables/code_leadership.hpp"
 #include "server/tables/member_code.hpp"
 
 namespace raftcs::server {
-
-// A voter that would serve a service better than this leader, or as well as a drained leader.
-struct Successor {
-  NodeId id{};
-  uint64_t unserved = 0;   // as in its report
-  bool activates = false;  // else it has the active code, which the leader lacks
-  bool lacks_active = false;
-  bool is_drained = false;
-};
 
 class Deployer {
  public:

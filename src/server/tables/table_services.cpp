@@ -16,13 +16,14 @@ constexpr DurationNs kServiceSleepMaxNs = kNsPerSecond;
 
 }  // namespace
 
-TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessions)
+TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessions,
+                             Handover& handover)
     : node_(node),
       clients_(clients),
       sessions_(sessions),
       order_(node, sessions, *this),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
-      leadership_(node),
+      leadership_(node, handover),
       audit_(node, clients.audit),
       feed_renewal_(node) {}
 
@@ -247,7 +248,6 @@ void TableServices::log_failure(ServiceNum service, const std::string& reason) {
 
 void TableServices::began_serving() {
   is_leading_ = true;
-  leadership_.began_serving();
   wake_all();
   for (auto& [num, service] : services_) service.begin_leading(ledger_);
 }

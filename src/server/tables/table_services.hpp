@@ -18,7 +18,7 @@ namespace raftcs::server {
 
 class TableServices final : private Evaluators {
  public:
-  TableServices(NodeState& node, Clients& clients, Sessions& sessions);
+  TableServices(NodeState& node, Clients& clients, Sessions& sessions, Handover& handover);
 
   const TableService* find(ServiceNum service) const;
   Deployer* deployer(ServiceNum service);

@@ -276,7 +276,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   const bool may_clear = answered_.index == verdict.index && verdict.decided;
   if (is_named && verdict.service) {
     condemn_service(verdict.service, verdict.index);
-    if (news) node_.raft.step_down(now);
+    if (news) handover_.step_down(now);
   } else if (!is_named && may_clear) {
     condemn_service({}, {});
   }
@@ -295,7 +295,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   eligibility_.update();
   node_.update_health();
   if (!me) return;
-  node_.raft.step_down(now);
+  handover_.step_down(now);
   transfer_.look_again(now);  // in case it must lead again
 }
 

@@ -15,8 +15,10 @@ namespace raftcs::server {
 
 class Comparison {
  public:
-  Comparison(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer)
-      : node_(node), eligibility_(eligibility), transfer_(transfer) {}
+  Comparison(NodeState& node, Eligibility& eligibility, Handover& handover,
+             LeadershipTransfer& transfer)
+      : node_(node), eligibility_(eligibility), handover_(handover),
+        transfer_(transfer) {}
 
   void resume_quarantine();  // at startup, if an earlier process was quarantined
   void marked(const Status& status);
@@ -53,6 +55,7 @@ class Comparison {
 
   NodeState& node_;
   Eligibility& eligibility_;
+  Handover& handover_;
   LeadershipTransfer& transfer_;
   std::optional<ReplicaCheck> check_;     // leader: the check in progress
   std::deque<ReplicaCheck> late_checks_;  // leader: expired checks with missing replies

@@ -24,8 +24,8 @@ constexpr DurationNs kIdleSpaceCheckNs = 10 * kNsPerSecond;
 
 }  // namespace
 
-DiskSpace::DiskSpace(NodeState& node, LeadershipTransfer& transfer)
-    : node_(node), transfer_(transfer), look_at_(node.now + kIdleSpaceCheckNs) {}
+DiskSpace::DiskSpace(NodeState& node, Handover& handover)
+    : node_(node), handover_(handover), look_at_(node.now + kIdleSpaceCheckNs) {}
 
 void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
   if (space.is_ok() == !node_.has(Trouble::no_space) && writes_wait == writes_wait_) return;
@@ -63,14 +63,14 @@ void DiskSpace::tick(Mono now) {
   if (now - std::max(low_since_, node_.serving_since) < kReportIntervalNs) return;
   const std::set<NodeId> up = node_.members_up();
   const auto can_store = [&](NodeId id) { return up.contains(id) && node_.has_space(id, now); };
-  const raft::Member* next = transfer_.best_successor();
+  const raft::Member* next = handover_.best_successor();
   if (next == nullptr || !can_store(next->id) ||
       !raft::has_quorum(raft::voter_sets(node_.raft.membership()), can_store))
     return;
   if (writes_wait_)
-    node_.raft.step_down(now);
-  else if (node_.serving() && transfer_.may_try(now))
-    transfer_.hand_over(now);
+    handover_.step_down(now);
+  else if (node_.serving() && handover_.is_due(HandoverReason::urgent, now))
+    handover_.transfer_to_best(HandoverReason::urgent, now);
 }
 
 // Notifies a new leader at once if space is low.

@@ -1,13 +1,13 @@
 // disk_space.hpp: handles low disk space (disk_space.cpp).
 #pragma once
 
-#include "server/members/leadership_transfer.hpp"
+#include "server/members/handover.hpp"
 
 namespace raftcs::server {
 
 class DiskSpace {
  public:
-  DiskSpace(NodeState& node, LeadershipTransfer& transfer);
+  DiskSpace(NodeState& node, Handover& handover);
 
   // Takes the log thread's report. `writes_wait` means that entries did not fit and are retried.
   void told(const Status& space, bool writes_wait, Mono now);
@@ -18,7 +18,7 @@ class DiskSpace {
 
  private:
   NodeState& node_;
-  LeadershipTransfer& transfer_;
+  Handover& handover_;
   bool writes_wait_ = false;
   Mono look_at_;
   Mono low_since_;  // since when this node's disk has been low on space

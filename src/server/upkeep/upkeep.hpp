@@ -18,8 +18,8 @@ struct Upkeep {
   Upkeep(NodeState& node, Clients& clients, Members& members, Mono now)
       : snapshots(node, clients, now),
         scrubbing(node, now),
-        comparison(node, members.eligibility, members.transfer),
-        disk_space(node, members.transfer),
+        comparison(node, members.eligibility, members.handover, members.transfer),
+        disk_space(node, members.handover),
         memory(node, now),
         stalls(node, members.eligibility, members.transfer),
         throttle(node, stalls),

@@ -67,7 +67,7 @@ TEST(SlowDisk, TheLeaderStaysWhenAllDisksAreSlow) {
   EXPECT_EQ(write_for(cluster, 60'000 * kMs), 0);
 }
 
-// Commands wait during a transfer that fails, so attempts back off up to kPauseMaxNs.
+// Commands wait during a transfer that fails, so attempts back off up to five minutes.
 TEST(SlowDisk, FailedTransfersAreRetriedWithBackoff) {
   NodeHarness cluster(3);
   const uint64_t slow = cluster.wait_for_leader();

@@ -210,7 +210,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono at) {
          const auto on = with.find("on");
          const bool is_off = on != with.end() && on->is_boolean() && !on->template get<bool>();
-         n.members_.transfer.drain(from, !is_off, at);
+         n.leadership_.transfer.drain(from, !is_off, at);
        }},
       {"reseed", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.reseeding.mark(from, with); }},
@@ -218,7 +218,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.reseeding.plan(from, with); }},
       {"transfer", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono at) {
-         n.members_.transfer.asked(from, with, at);
+         n.leadership_.transfer.asked(from, with, at);
        }},
       {"leader_lease", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono at) { n.members_.lease.set(from, with, at); }},
@@ -349,7 +349,7 @@ std::string Node::Impl::status_json() const {
                      {"snapshotting", p.snapshotting},
                      {"snapshots", p.snapshots_begun},
                      {"inflight", p.inflight},
-                     {"store_us", members_.pace.typical_ns(p.id) / 1'000},
+                     {"store_us", leadership_.latency.typical_ns(p.id) / 1'000},
                      {"silent_ms", members_.absences.silent_ns(p.id, node_.now) / kNsPerMs}});
   for (const ServiceFacts& service : services_.facts(node_.now)) {
     const rsm::ServiceInfo& info = node_.services.at(service.name);
@@ -391,7 +391,7 @@ std::string Node::Impl::status_json() const {
          {"last_term", s.last_term.value},
          {"durable_index", s.durable.value},
          {"snapshot_index", s.snapshot.value},
-         {"store_us", members_.pace.typical_ns(node_.identity.node) / 1'000},
+         {"store_us", leadership_.latency.typical_ns(node_.identity.node) / 1'000},
          {"log_bytes", node_.raft.log_bytes_after(Index())},
          {"log_memory_bytes", node_.raft.log_memory_bytes()},
          {"log_file_bytes", log_file_bytes_},

@@ -27,7 +27,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   }
   upkeep_.throttle.step(upkeep_.snapshots.is_writing());
   checkpoints_.turn(now);
-  if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
+  if (checkpoints_.may_stop() && !node_.stopping) leadership_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     run_early_admin_calls(now);
@@ -43,8 +43,9 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     reads_.committed();
     roles_changed(now);
     members_.drive_operations(now);
+    leadership_.transfer.drive(now);
     run_raft(now);
-    members_.slow_disk.turn(now);
+    leadership_.slow_disk.turn(now);
     sessions_.opening.decide(now);
     upkeep_.comparison.queue_hash_request();
     services_.lists.turn();
@@ -55,7 +56,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     services_.table_services.step_queries();
   }
   operations_at_ = node_.can_take_part() ? operations_deadline(now) : Mono::never();
-  if (node_.stopping && !node_.finished && members_.transfer.may_stop(now)) {
+  if (node_.stopping && !node_.finished && leadership_.transfer.may_stop(now)) {
     sessions_.table.close_all(wire::CloseReason::shutdown);
     fail_everything({RAFTCS_ERR_CLOSED, "the server is stopping"});
     node_.edit(Owner<Node>()).finished = true;
@@ -82,7 +83,8 @@ NodeEffects Node::Impl::take_effects(Mono now) {
 }
 
 Mono Node::Impl::operations_deadline(Mono now) const {
-  return members_.has_operations() ? now + kLookAgainNs : Mono::never();
+  const bool has_operations = members_.has_operations() || leadership_.transfer.running();
+  return has_operations ? now + kLookAgainNs : Mono::never();
 }
 
 void Node::Impl::begin_read_round(Mono now) {
@@ -193,6 +195,7 @@ void Node::Impl::roles_changed(Mono now) {
     history_refused(contradicts);
   if (node_.serving() && !served_) began_serving(now);
   if (changed) members_.leader_changed(now);
+  if (changed) leadership_.leader_changed(now);
   if (changed) reads_.indexes.leader_changed(now);
   if (changed) services_.leaders_plugins.look();
   if (changed) upkeep_.leader_changed(now);
@@ -205,6 +208,7 @@ void Node::Impl::roles_changed(Mono now) {
 void Node::Impl::membership_changed(Mono now) {
   View& view = node_.edit(Owner<Node>()).view;
   members_.membership_changed(std::exchange(view.members, node_.raft.membership()), now);
+  leadership_.handover.membership_changed();
   services_.quota.members_changed();
 }
 
@@ -212,6 +216,7 @@ void Node::Impl::began_serving(Mono now) {
   served_ = true;
   sessions_.began_serving(now);
   upkeep_.began_serving(now);
+  leadership_.transfer.began(now);
   members_.began_serving(now);
   clients_.announce_topology();  // the hint now names this node, so waiting clients connect
   node_.publish_state();
@@ -219,6 +224,7 @@ void Node::Impl::began_serving(Mono now) {
 }
 
 void Node::Impl::lost_leadership() {
+  leadership_.lost();
   members_.lost_leadership();
   sessions_.lost_leadership();
   reads_.lost_leadership();
@@ -261,12 +267,12 @@ void Node::Impl::end_what_waits_for_lane(const Status& status) {
 
 // Fails every accepted request, session creation, query and admin call that is still pending.
 void Node::Impl::fail_everything(const Status& status) {
-  members_.transfer.answer_drains(status);
+  leadership_.transfer.answer_drains(status);
   lost_leadership();
   sessions_.refuse_rounds();
   reads_.rounds.refuse_rounds();
   members_.changes.stop(status);
-  members_.transfer.end_transfer(status);
+  leadership_.transfer.end_transfer(status);
   clients_.end_calls(AnsweredBy::node, status);
   services_.offers.stop(node_.now);
 }

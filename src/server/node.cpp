@@ -25,9 +25,10 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     : node_(options, identity, image, environment, now),
       clients_(node_),
       members_(node_, clients_, image, now),
-      sessions_(node_, clients_, members_.handover, now),
-      upkeep_(node_, clients_, members_, now),
-      services_(node_, clients_, sessions_, members_.handover),
+      leadership_(node_, clients_, members_),
+      sessions_(node_, clients_, leadership_.handover, now),
+      upkeep_(node_, clients_, members_, leadership_, now),
+      services_(node_, clients_, sessions_, leadership_.handover),
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
       log_retention_(node_, image),
@@ -45,7 +46,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
   }
   upkeep_.comparison.condemn_service = [this](ServiceNum service, Index at) {
     services_.replicas.condemn(service, at);
-    members_.second_choice.look(node_.now);
+    leadership_.priority.look(node_.now);
   };
   members_.changes.ask_level = [this](NodeId member, DurationNs patience,
                                       std::function<void(uint32_t)> done) {
@@ -108,7 +109,7 @@ void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerRelay& rela
 
 void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerDissent& dissent, Mono now) {
   if (members_.takes(e, now)) services_.replicas.dissent_received(e.from, dissent);
-  members_.second_choice.look(now);
+  leadership_.priority.look(now);
 }
 
 void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerSkip& skip, Mono now) {
@@ -140,9 +141,9 @@ void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c,
     if (!members_.contacts.admits(e, now)) return;
     const raft::Handicap handicap = wire::decode_handicap(c.index);
     members_.contacts.note_handicap(e.from, handicap, now);
-    if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(handicap.unserved);
+    if (e.from == node_.view.leader) leadership_.transfer.leader_cannot_serve(handicap.unserved);
   } else if (c.reason == wire::ContactReason::handover) {
-    if (members_.contacts.admits(e, now)) members_.handover.end_backoff(HandoverReason::priority);
+    if (members_.contacts.admits(e, now)) leadership_.handover.end_backoff(HandoverReason::priority);
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {
@@ -184,7 +185,7 @@ void Node::Impl::log_done(const LogDone& done, Mono now) {
   if (done.free_bytes) log_retention_.measured(*done.free_bytes);
   if (done.took_ns > 0) {
     node_.timings.log_writes.add(done.took_ns);
-    members_.slow_disk.wrote(done.took_ns);
+    leadership_.slow_disk.wrote(done.took_ns);
   }
   const bool waits = done.status.code() == RAFTCS_ERR_NO_SPACE;
   if (!waits && !done.status.is_ok()) return fail(done.status);
@@ -245,7 +246,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
   services_.want_timers(now);
-  members_.second_choice.look(now);
+  leadership_.priority.look(now);
   maybe_snapshot(now);
   // Clients' messages may come before the end of this iteration, and must find a complete leader.
   if (node_.serving() && !served_) began_serving(now);
@@ -271,7 +272,7 @@ void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) 
   }
   directory_checks_.executed(service, done, now);
   services_.executed(service, std::move(done), now);
-  members_.second_choice.look(now);
+  leadership_.priority.look(now);
 }
 
 void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
@@ -366,8 +367,8 @@ void Node::Impl::key_refused(const net::RefusedKey& refused, Mono now) {
 }
 
 void Node::Impl::begin_stop(Mono now) {
-  checkpoints_.begin_stop(node_.leads() && members_.handover.best_successor() == nullptr, now);
-  if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
+  checkpoints_.begin_stop(node_.leads() && leadership_.handover.best_successor() == nullptr, now);
+  if (checkpoints_.may_stop() && !node_.stopping) leadership_.transfer.begin_stop(now);
 }
 
 // --- time ---------------------------------------------------------------------------------------
@@ -379,9 +380,10 @@ void Node::Impl::tick(Mono now) {
   if (node_.can_take_part() && now >= node_.raft.next_deadline()) node_.raft.tick(now);
   sessions_.tick(now);
   members_.tick(now);
+  leadership_.tick(now);
   services_.tick(now);
   if (now >= sessions_.meter.next()) review_failing_calls();
-  members_.second_choice.look(now);
+  leadership_.priority.look(now);
   files_scrubbing_.tick(now);
   directory_checks_.tick(now);
   const Upkeep::Wishes wishes = upkeep_.tick(now);
@@ -398,7 +400,7 @@ Mono Node::Impl::next_deadline() const {
   if (node_.finished) return Mono::never();
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            services_.next(), files_scrubbing_.next(), directory_checks_.next(),
-                           relays_.next(),
+                           relays_.next(), leadership_.next(),
                            upkeep_.next(), reads_.next(), checkpoints_.next(),
                            sessions_.meter.next(), feed_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
@@ -474,7 +476,7 @@ void Node::table_done(TableDone&& done, Mono now) {
   if (impl_->node_.finished) return;
   impl_->node_.set_now(Owner<Node>(), now);
   impl_->services_.table_services.done(std::move(done));
-  impl_->members_.second_choice.look(now);
+  impl_->leadership_.priority.look(now);
 }
 void Node::snapshot_done(SnapshotDone&& done, Mono now) {
   impl_->snapshot_done(std::move(done), now);

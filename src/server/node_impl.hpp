@@ -1,7 +1,8 @@
 // node_impl.hpp: the node as the place where its parts meet (private to src/server).
 //
 //   core/      what all parts are given: identity, consensus, effects; the connections to clients
-//   members/   who belongs and who leads       } each knows the folders above it;
+//   members/   who belongs                     } each knows the folders above it;
+//   leadership/ who leads                      }
 //   sessions/  who is connected, what they ask } sessions/ and upkeep/ do not know one another
 //   upkeep/    what keeps state and disk well  }
 //
@@ -16,6 +17,7 @@
 #include "base/check_sink.hpp"
 #include "server/core/repeated_logs.hpp"
 #include "server/gateway.hpp"
+#include "server/members/leadership.hpp"
 #include "server/members/members.hpp"
 #include "server/node.hpp"
 #include "server/reads/reads.hpp"
@@ -97,6 +99,7 @@ struct Node::Impl {
   NodeState node_;
   Clients clients_;
   Members members_;
+  Leadership leadership_;
   Sessions sessions_;
   Upkeep upkeep_;
   ServiceManager services_;

@@ -26,8 +26,8 @@ class LeadershipTransfer {
   void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
   Mono next() const {
-    return std::min(
-        {hand_over_at_, prefer_at_, review_at_, drain_is_open_ ? drains_until_ : Mono::never()});
+    return std::min({hand_over_at_, prefer_at_, review_at_, stop_deadline_,
+                     drain_is_open_ ? drains_until_ : Mono::never()});
   }
 
   // Administration verbs.
@@ -39,7 +39,6 @@ class LeadershipTransfer {
 
   void begin_stop(Mono now);
   bool may_stop(Mono now);  // true once a new leader is known or none can be in time
-  Mono stop_deadline() const { return stop_deadline_; }
   void answer_drains(const Status& status);
   void end_transfer(const Status& status);  // ends the requested transfer, if any
 

@@ -15,19 +15,16 @@ constexpr DurationNs kBindDisksNs = 200 * kNsPerMs;
 void Members::tick(Mono now) {
   if (now >= contacts.next()) contacts.tick(now);
   if (node_.can_take_part() && now >= leaderless.next()) leaderless.tick(now);
-  transfer.tick(now);
   if (now >= absences.next()) absences.tick(now);
   if (now >= clocks.next()) clocks.tick(now);
   if (now >= eligibility.next()) eligibility.tick(now);
-  if (now >= second_choice.next()) second_choice.tick(now);
   healing.tick(now);
 }
 
 Mono Members::next() const {
-  Mono at = earliest(eligibility.next(), healing.next(), contacts.next(), transfer.next(),
-                     absences.next(), clocks.next(), second_choice.next());
-  if (node_.can_take_part()) at = std::min(at, leaderless.next());
-  return node_.stopping ? std::min(at, transfer.stop_deadline()) : at;
+  const Mono at =
+      earliest(eligibility.next(), healing.next(), contacts.next(), absences.next(), clocks.next());
+  return node_.can_take_part() ? std::min(at, leaderless.next()) : at;
 }
 
 MembersFacts Members::facts(Mono now) const {
@@ -52,21 +49,15 @@ MembersFacts Members::facts(Mono now) const {
 void Members::leader_changed(Mono now) {
   if (standing.is_refused()) standing.update();
   clocks.leader_changed(now);
-  handover.leader_changed(now);
-  second_choice.leader_changed(now);
   if (node_.view.leader) leaderless.tick(now);
 }
 
 void Members::began_serving(Mono now) {
-  transfer.began(now);
   contacts.bind_disks_at(now + kBindDisksNs);
   healing.look_for_returning(now);
 }
 
 void Members::lost_leadership() {
-  handover.lost_leadership();
-  transfer.lost();
-  slow_disk.lost();
   absences.lost(node_.now);
   contacts.bind_disks_at(Mono::never());
   healing.look_for_returning(Mono::never());

@@ -1,18 +1,15 @@
-// members.hpp: the membership and leadership components, in dependency order.
+// members.hpp: the membership components, in dependency order.
 #pragma once
 
 #include "server/members/clocks.hpp"
 #include "server/members/contacts.hpp"
 #include "server/members/eligibility.hpp"
 #include "server/members/healing.hpp"
-#include "server/members/leader_priority.hpp"
 #include "server/members/leaderless.hpp"
-#include "server/members/leadership_transfer.hpp"
 #include "server/members/lease_setting.hpp"
 #include "server/members/member_changes.hpp"
 #include "server/members/member_facts.hpp"
 #include "server/members/membership_state.hpp"
-#include "server/members/slow_disk.hpp"
 #include "server/members/unreachable_members.hpp"
 
 namespace raftcs::server {
@@ -26,15 +23,9 @@ struct Members {
         clocks(node),
         leaderless(node, standing, eligibility, contacts, now),
         changes(node, clients, contacts),
-        handover(node, pace),
-        transfer(node, clients, eligibility, changes, handover),
-        slow_disk(node, eligibility, handover, pace),
-        second_choice(node, handover),
         healing(node, standing, contacts, changes, now),
         lease(node, clients),
-        node_(node) {
-    eligibility.on_update = [this] { second_choice.look(node_.now); };
-  }
+        node_(node) {}
   Members(const Members&) = delete;  // its components refer to each other
   Members& operator=(const Members&) = delete;
 
@@ -49,20 +40,18 @@ struct Members {
     eligibility.asked(from, *messages);
     eligibility.filter(messages);
   }
-  // Advances membership changes and leadership transfers, once per event-loop iteration.
+  // Advances membership changes, once per event-loop iteration.
   void drive_operations(Mono now) {
     changes.drive(now);
-    transfer.drive(now);
     if (lease.running()) lease.drive(now);
   }
-  bool has_operations() const { return changes.running() || transfer.running() || lease.running(); }
+  bool has_operations() const { return changes.running() || lease.running(); }
 
   MembersFacts facts(Mono now) const;
 
   void membership_changed(const raft::Membership& before, Mono now) {
     contacts.membership_changed(before, now);
     healing.look_for_returning(now);
-    handover.membership_changed();
   }
   void leader_changed(Mono now);
   void won(Mono now) { absences.began(now); }  // elected, but not serving yet
@@ -81,11 +70,6 @@ struct Members {
   Clocks clocks;
   Leaderless leaderless;
   MemberChanges changes;
-  StorageLatency pace;
-  Handover handover;
-  LeadershipTransfer transfer;
-  SlowDisk slow_disk;
-  LeaderPriority second_choice;
   Healing healing;
   LeaseSetting lease;
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/backup/backups.hpp"
+#include "server/members/leadership.hpp"
 #include "server/members/members.hpp"
 #include "server/memory/memory_watch.hpp"
 #include "server/scrubbing/scrubbing.hpp"
@@ -15,13 +16,13 @@
 namespace raftcs::server {
 
 struct Upkeep {
-  Upkeep(NodeState& node, Clients& clients, Members& members, Mono now)
+  Upkeep(NodeState& node, Clients& clients, Members& members, Leadership& leadership, Mono now)
       : snapshots(node, clients, now),
         scrubbing(node, now),
-        comparison(node, members.eligibility, members.handover, members.transfer),
-        disk_space(node, members.handover),
+        comparison(node, members.eligibility, leadership.handover, leadership.transfer),
+        disk_space(node, leadership.handover),
         memory(node, now),
-        stalls(node, members.eligibility, members.transfer),
+        stalls(node, members.eligibility, leadership.transfer),
         throttle(node, stalls),
         reseeding(node, clients),
         backups(node, clients) {}

@@ -17,7 +17,7 @@
 #include "base/check_sink.hpp"
 #include "server/core/repeated_logs.hpp"
 #include "server/gateway.hpp"
-#include "server/members/leadership.hpp"
+#include "server/leadership/leadership.hpp"
 #include "server/members/members.hpp"
 #include "server/node.hpp"
 #include "server/reads/reads.hpp"

@@ -83,7 +83,7 @@ template <>
 struct FieldsOf<Contacts> {
   Place own;                            // this node's advertised addresses
   std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
-  HandicapReports handicaps;            // see members/leader_priority.hpp
+  HandicapReports handicaps;            // see leadership/leader_priority.hpp
 };
 
 template <>

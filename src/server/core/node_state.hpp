@@ -160,7 +160,7 @@ struct NodeState {
   // Does the member have disk space, as far as is known?
   bool has_space(NodeId id, Mono now) const;
   bool majority_has_space(Mono now) const;
-  // As the member has reported it (members/leader_priority.hpp).
+  // As the member has reported it (leadership/leader_priority.hpp).
   raft::Handicap handicap_of(NodeId id, Mono at) const;
   uint64_t unserved_services() const;  // that this node could not serve as leader
   bool is_alone() const { return view.members.members.size() < 2; }

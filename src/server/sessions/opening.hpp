@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 #include "server/sessions/liveness.hpp"
 #include "server/sessions/pushes.hpp"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/admission/admission.hpp"
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 #include "server/metering/call_meter.hpp"
 #include "server/sessions/early_queries.hpp"
 #include "server/sessions/renewal.hpp"

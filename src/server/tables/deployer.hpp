@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "server/tables/code_leadership.hpp"
+#include "server/leadership/code_leadership.hpp"
 #include "server/tables/member_code.hpp"
 
 namespace raftcs::server {

@@ -13,7 +13,7 @@
 namespace raftcs::server {
 namespace {
 
-// A leader without code first tries to transfer leadership (members/leader_priority.hpp).
+// A leader without code first tries to transfer leadership (leadership/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
 constexpr DurationNs kReloadWarningNs = 30 * kNsPerSecond;  // also on a busy machine

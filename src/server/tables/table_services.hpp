@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "server/tables/code_leadership.hpp"
+#include "server/leadership/code_leadership.hpp"
 #include "server/tables/command_order.hpp"
 #include "server/tables/feed_renewal.hpp"
 #include "server/tables/reader_watch.hpp"

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "server/leadership/leadership_transfer.hpp"
 #include "server/members/eligibility.hpp"
-#include "server/members/leadership_transfer.hpp"
 #include "server/upkeep/replica_check.hpp"
 
 namespace raftcs::server {

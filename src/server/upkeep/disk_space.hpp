@@ -1,7 +1,7 @@
 // disk_space.hpp: handles low disk space (disk_space.cpp).
 #pragma once
 
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 
 namespace raftcs::server {
 

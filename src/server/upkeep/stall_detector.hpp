@@ -3,8 +3,8 @@
 #pragma once
 
 #include "server/core/repeated_logs.hpp"
+#include "server/leadership/leadership_transfer.hpp"
 #include "server/members/eligibility.hpp"
-#include "server/members/leadership_transfer.hpp"
 
 namespace raftcs::server {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "server/backup/backups.hpp"
-#include "server/members/leadership.hpp"
+#include "server/leadership/leadership.hpp"
 #include "server/members/members.hpp"
 #include "server/memory/memory_watch.hpp"
 #include "server/scrubbing/scrubbing.hpp"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
-#include "server/members/storage_latency.hpp"
+#include "server/leadership/storage_latency.hpp"
 
 namespace raftcs::server {
 

@@ -9,7 +9,7 @@
 // Threads: none.
 #pragma once
 
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 
 namespace raftcs::server {
 

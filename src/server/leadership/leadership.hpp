@@ -1,11 +1,11 @@
 // leadership.hpp: the components that decide which member leads, in dependency order.
 #pragma once
 
-#include "server/members/handover.hpp"
-#include "server/members/leader_priority.hpp"
-#include "server/members/leadership_transfer.hpp"
+#include "server/leadership/handover.hpp"
+#include "server/leadership/leader_priority.hpp"
+#include "server/leadership/leadership_transfer.hpp"
+#include "server/leadership/slow_disk.hpp"
 #include "server/members/members.hpp"
-#include "server/members/slow_disk.hpp"
 
 namespace raftcs::server {
 

@@ -1,5 +1,5 @@
 // handover.cpp: chooses successors, starts transfers, and keeps the pauses between attempts.
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // storage_latency.cpp: see storage_latency.hpp.
-#include "server/members/storage_latency.hpp"
+#include "server/leadership/storage_latency.hpp"
 
 #include <algorithm>
 #include <utility>

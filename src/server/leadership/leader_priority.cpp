@@ -1,5 +1,5 @@
 // leader_priority.cpp: see leader_priority.hpp.
-#include "server/members/leader_priority.hpp"
+#include "server/leadership/leader_priority.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "server/core/waiting_calls.hpp"
+#include "server/leadership/handover.hpp"
 #include "server/members/eligibility.hpp"
-#include "server/members/handover.hpp"
 #include "server/members/member_changes.hpp"
 
 namespace raftcs::server {
@@ -34,7 +34,7 @@ class LeadershipTransfer {
   void asked(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
   void drain(const AdminOrigin& origin, bool on, Mono now);
 
-  // The leader reports that it cannot serve so many services (tables/code_leadership.hpp).
+  // The leader reports that it cannot serve so many services (leadership/code_leadership.hpp).
   void leader_cannot_serve(uint64_t services);
 
   void begin_stop(Mono now);

@@ -9,7 +9,7 @@
 
 #include <vector>
 
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 
 namespace raftcs::server {
 

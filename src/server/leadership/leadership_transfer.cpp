@@ -14,12 +14,12 @@
 //
 //   on --the leader asks--> needed --it begins to serve--> last_resort --it stops leading--> on
 //
-// The request lapses after kReportLifetimeNs. tables/code_leadership.hpp makes both transfers.
+// The request lapses after kReportLifetimeNs. leadership/code_leadership.hpp makes both transfers.
 //
 // Each attempt blocks proposals for up to an election timeout (LT-02). A requested transfer has its
 // own deadline, and the leader resumes work between attempts so that a lagging target can catch up.
 // The request completes when another leader is known or the deadline passes.
-#include "server/members/leadership_transfer.hpp"
+#include "server/leadership/leadership_transfer.hpp"
 
 #include <algorithm>
 #include <utility>

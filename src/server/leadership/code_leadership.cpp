@@ -1,5 +1,5 @@
 // code_leadership.cpp: see code_leadership.hpp.
-#include "server/tables/code_leadership.hpp"
+#include "server/leadership/code_leadership.hpp"
 
 #include <algorithm>
 

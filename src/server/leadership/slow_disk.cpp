@@ -1,5 +1,5 @@
 // slow_disk.cpp: see slow_disk.hpp.
-#include "server/members/slow_disk.hpp"
+#include "server/leadership/slow_disk.hpp"
 
 #include <string>
 

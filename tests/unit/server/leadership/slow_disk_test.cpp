@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/members/storage_latency.hpp"
+#include "server/leadership/storage_latency.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::test::TEST_FILE {

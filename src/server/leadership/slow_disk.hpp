@@ -9,9 +9,9 @@
 // Threads: none.
 #pragma once
 
+#include "server/leadership/handover.hpp"
+#include "server/leadership/storage_latency.hpp"
 #include "server/members/eligibility.hpp"
-#include "server/members/handover.hpp"
-#include "server/members/storage_latency.hpp"
 
 namespace raftcs::server {
 

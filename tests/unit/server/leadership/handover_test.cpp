@@ -1,5 +1,5 @@
 // handover_test.cpp: the pauses between attempts to transfer leadership.
-#include "server/members/handover.hpp"
+#include "server/leadership/handover.hpp"
 
 #include <gtest/gtest.h>
 

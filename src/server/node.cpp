@@ -143,7 +143,8 @@ void Node::Impl::peer_message(const wire::PeerEnvelope& e, wire::PeerContact& c,
     members_.contacts.note_handicap(e.from, handicap, now);
     if (e.from == node_.view.leader) leadership_.transfer.leader_cannot_serve(handicap.unserved);
   } else if (c.reason == wire::ContactReason::handover) {
-    if (members_.contacts.admits(e, now)) leadership_.handover.end_backoff(HandoverReason::priority);
+    if (members_.contacts.admits(e, now))
+      leadership_.handover.end_backoff(HandoverReason::priority);
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {

@@ -2,7 +2,7 @@
 //
 //   core/      what all parts are given: identity, consensus, effects; the connections to clients
 //   members/   who belongs                     } each knows the folders above it;
-//   leadership/ who leads                      }
+//   leadership/  who leads                     }
 //   sessions/  who is connected, what they ask } sessions/ and upkeep/ do not know one another
 //   upkeep/    what keeps state and disk well  }
 //

@@ -19,11 +19,16 @@ PauseBounds pause_bounds(HandoverReason reason, DurationNs election_timeout_ns) 
   // An attempt takes up to half of this, and the other half lets the blocked proposals through.
   const DurationNs shortest_ns = 2 * election_timeout_ns;
   switch (reason) {
-    case HandoverReason::urgent: break;
-    case HandoverReason::code: return {shortest_ns, 30 * kNsPerSecond};
-    case HandoverReason::service_fault: return {30 * kNsPerSecond, 30 * kNsPerSecond};
-    case HandoverReason::slow_disk: return {30 * kNsPerSecond, 300 * kNsPerSecond};
-    case HandoverReason::priority: return {5 * kNsPerSecond, 300 * kNsPerSecond};
+    case HandoverReason::urgent:
+      break;
+    case HandoverReason::code:
+      return {shortest_ns, 30 * kNsPerSecond};
+    case HandoverReason::service_fault:
+      return {30 * kNsPerSecond, 30 * kNsPerSecond};
+    case HandoverReason::slow_disk:
+      return {30 * kNsPerSecond, 300 * kNsPerSecond};
+    case HandoverReason::priority:
+      return {5 * kNsPerSecond, 300 * kNsPerSecond};
   }
   return {shortest_ns, shortest_ns};
 }

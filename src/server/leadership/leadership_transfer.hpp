@@ -68,7 +68,7 @@ class LeadershipTransfer {
   std::optional<Transfer> op_;
   WaitingCalls<> transfers_;  // the callers that wait for op_
   Mono prefer_at_ = Mono::never();
-  NodeId preferred_;  // was the best a moment ago, and must be so again at prefer_at_
+  NodeId preferred_;       // was the best a moment ago, and must be so again at prefer_at_
   WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();
   Mono review_at_ = Mono::never();  // of Drain::needed and Drain::last_resort

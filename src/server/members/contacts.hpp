@@ -24,7 +24,7 @@ class Contacts {
   void greet(NodeId peer, Mono now);
   // While there is no leader, tries silent members at their other addresses too.
   void look_elsewhere(Mono now);
-  // Handles contacts about identities and addresses. Node::Impl::peer_contact handles the rest.
+  // Handles contacts about identities and addresses. Node::Impl::peer_message handles the rest.
   void take(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
   // Sends the reason for a rejection to the address that the sender supplied.
   void refuse(const wire::PeerEnvelope& envelope, const std::string& address,

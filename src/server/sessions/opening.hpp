@@ -14,9 +14,9 @@ namespace raftcs::server {
 
 class Opening {
  public:
-  Opening(NodeState& node, Clients& clients, const Handover& handover,
-          SessionTable& sessions, Proposals& proposals, Admission& admission, Pushes& pushes,
-          Liveness& liveness, Revocation& revocation)
+  Opening(NodeState& node, Clients& clients, const Handover& handover, SessionTable& sessions,
+          Proposals& proposals, Admission& admission, Pushes& pushes, Liveness& liveness,
+          Revocation& revocation)
       : node_(node),
         clients_(clients),
         handover_(handover),

@@ -24,9 +24,8 @@ Admission::Asker asker_of(const QueryItem& item);
 
 class Replies {
  public:
-  Replies(NodeState& node, Clients& clients, const Handover& handover,
-          SessionTable& sessions, Admission& admission, const Renewal& renewal, CallMeter& meter,
-          TimeBudgets& budgets)
+  Replies(NodeState& node, Clients& clients, const Handover& handover, SessionTable& sessions,
+          Admission& admission, const Renewal& renewal, CallMeter& meter, TimeBudgets& budgets)
       : node_(node),
         clients_(clients),
         handover_(handover),

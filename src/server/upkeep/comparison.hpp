@@ -17,8 +17,7 @@ class Comparison {
  public:
   Comparison(NodeState& node, Eligibility& eligibility, Handover& handover,
              LeadershipTransfer& transfer)
-      : node_(node), eligibility_(eligibility), handover_(handover),
-        transfer_(transfer) {}
+      : node_(node), eligibility_(eligibility), handover_(handover), transfer_(transfer) {}
 
   void resume_quarantine();  // at startup, if an earlier process was quarantined
   void marked(const Status& status);

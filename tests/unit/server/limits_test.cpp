@@ -235,7 +235,7 @@ TEST_F(Strangers,
   EXPECT_EQ(told(300), 8u);
 }
 
-// Leadership is offered with a growing backoff, up to kPreferMaxNs, to a member that keeps
+// Leadership is offered with a growing backoff, up to five minutes, to a member that keeps
 // returning it.
 TEST_F(MembershipTest, APreferredMemberThatKeepsDrainingCausesFewElections) {
   found(3);

@@ -11,8 +11,11 @@ namespace {
 
 TEST(HandicapCodec, KeepsTheNumbersAndOrdersWhatTheyMean) {
   const std::vector<std::pair<uint64_t, raft::Handicap>> best_first{
-      {0x1'0000'0000, {.is_on_trial = true}}, {1, {.unserved = 1}}, {7, {.unserved = 7}},
-      {0x2'0000'0000, {.is_loading = true}},  {0x3'0000'0000, {.refuses = true}}};
+      {0x1'0000'0000, {.is_on_trial = true}},
+      {1, {.unserved = 1}},
+      {7, {.unserved = 7}},
+      {0x2'0000'0000, {.is_loading = true}},
+      {0x3'0000'0000, {.refuses = true}}};
   raft::Handicap better;
   for (const auto& [number, handicap] : best_first) {
     EXPECT_EQ(encode_handicap(handicap), Index(number));

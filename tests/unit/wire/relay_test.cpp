@@ -22,8 +22,8 @@ TEST(Relay, RoundTrip) {
     EXPECT_EQ(read, r);
   }
   PeerRelay read;
-  EXPECT_FALSE(read_frame(encode_peer_relay(some_envelope(), some_relay(kRelayPartsMax + 1)),
-                          &read));
+  EXPECT_FALSE(
+      read_frame(encode_peer_relay(some_envelope(), some_relay(kRelayPartsMax + 1)), &read));
 }
 
 TEST(Relay, LaterFieldsAreSkipped) {

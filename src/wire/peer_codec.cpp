@@ -7,6 +7,7 @@
 // `cluster` to `incarnation` followed by the encoded message array. Kinds are never
 // renumbered. A lost message is nothing to Raft: a frame that is not understood as a
 // whole is dropped as a whole.
+#include <algorithm>
 #include <utility>
 
 #include "base/check.hpp"
@@ -20,6 +21,7 @@ namespace {
 constexpr size_t kCrcBytes = 5;
 constexpr size_t kMessageBytesAbout = 96;
 constexpr size_t kEntryBytesAbout = 48;
+constexpr uint32_t kMessagesReservedMax = 16;  // the frame's count is not trusted
 
 enum class Kind : uint8_t {
   vote_request = 1,
@@ -245,6 +247,7 @@ uint64_t read_raft_messages(MsgpackIn& in, const Limits& limits, const PeerEnvel
                             RaftMessages& messages) {
   const uint32_t count = in.read_array("messages");
   if (count > limits.items_max) in.fail("messages", "has more elements than the limit");
+  messages.reserve(std::min(count, kMessagesReservedMax));
   uint64_t unknown_kind = 0;
   PeerReader reader(in, limits);
   for (uint32_t i = 0; i < count && !in.failed(); ++i) {

@@ -245,7 +245,7 @@ void add_refused(Table& t) {
       }());
   t.refused("peer_other_magic", Kind::foreign, "94 ce52435331 01 04 91 92 01 02", Speaker::peer);
   t.refused("peer_later_version", Kind::version, "94 ce52435350 02 01 c0", Speaker::peer);
-  t.refused("peer_unknown_type", Kind::unknown_type, "94 ce52435350 01 02 c0", Speaker::peer);
+  t.refused("peer_unknown_type", Kind::unknown_type, "94 ce52435350 01 64 c0", Speaker::peer);
   const PeerEnvelope envelope{kCluster, NodeId(1), NodeId(3), kIncarnation};
   const Bytes good =
       encode_peer_frame(envelope, {{NodeId(1), NodeId(3), Term(7), raft::TimeoutNow{}}});

@@ -39,6 +39,11 @@ class SecondChoiceTest : public testing::Test {
     const wire::PeerContact contact{"", wire::ContactReason::second_choice, Index(number), ""};
     c_.node(lead_).peer_frame(wire::encode_peer_contact(envelope, contact), c_.now());
   }
+  // The log grows while a session is open, so this waits until the client's has expired.
+  void become_idle() {
+    c_.run(20 * kNsPerSecond);
+    ASSERT_EQ(comparisons_within(2 * kNsPerSecond), 0);
+  }
   Uuid cluster_id() { return frames_within(500 * kMs).at(0).envelope.cluster; }
   std::vector<wire::PeerFrame> frames_within(DurationNs time_ns) {
     std::vector<wire::PeerFrame> frames;
@@ -109,11 +114,13 @@ TEST_F(SecondChoiceTest, AFaultDoesNotImproveTheRankOfAVoterOnTrial) {
 }
 
 TEST_F(SecondChoiceTest, ADrainStartsNoComparisonInAnIdleCluster) {
+  become_idle();
   ASSERT_TRUE(c_.admin(lead_ % 3 + 1, "drain").status.is_ok());
   EXPECT_EQ(comparisons_within(4 * kNsPerSecond), 0);
 }
 
 TEST_F(SecondChoiceTest, APossibleTrialStartsComparisonsInAnIdleCluster) {
+  become_idle();
   for (const uint64_t number : {kOnTrial, kOneFault}) {
     report(lead_ % 3 + 1, number);
     EXPECT_GT(comparisons_within(2 * kNsPerSecond), 0) << number;

@@ -41,6 +41,12 @@ Bytes again(const std::string& who, const Bytes& frame) {
   PeerCheck check;
   if (decode_peer_as(frame, Limits{}, &envelope, &check, &error))
     return encode_peer_check(envelope, check);
+  PeerOffers offers;
+  if (decode_peer_as(frame, Limits{}, &envelope, &offers, &error))
+    return encode_peer_offers(envelope, offers);
+  PeerRead read;
+  if (decode_peer_as(frame, Limits{}, &envelope, &read, &error))
+    return encode_peer_read(envelope, read);
   return {};
 }
 

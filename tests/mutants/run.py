@@ -206,6 +206,8 @@ MUTANTS = [
            'its bound on ages has room for slow clocks'),
     Mutant('RD-08', 'a query that runs during its round replies before the round ends',
            [('unit_server', '*RD_08*')], ''),
+    Mutant('LV-01', 'a leader raises the level to the floor without a supporting quorum',
+           [('unit_server', '*LV_01*')], '', 'all simulated members support every level'),
     Mutant('LS-01', 'a lease lasts from the confirmation of its round', [unit('*LS_01*')], 'N'),
     Mutant('LS-02', 'a closed connection makes a vote older', [unit('*LS_02*')], 'L'),
     Mutant('LS-03', 'a new leader does not wait for a lease', [unit('*LS_03*')], 'L'),

@@ -91,7 +91,11 @@ void NodeHarness::start(uint64_t id) {
   notes.clear();
   const Status leapt = server::leap_if_marked(*m.files, m.options.data_dir, *m.dir, *m.watch,
                                               environment.wall_ms(), &*image, &notes);
-  if (!leapt.is_ok()) return give_up(leapt.text());
+  m.has_failed_jump = leapt.code() == RAFTCS_ERR_PLUGIN_FAILED && m.watch->stands();
+  if (m.has_failed_jump)
+    m.watch->halt_until_restart(leapt);  // as RealServer::leap does
+  else if (!leapt.is_ok())
+    return give_up(leapt.text());
   m.lines.insert(m.lines.end(), notes.begin(), notes.end());
   environment.list_plugins = [this, id] {
     server::PluginFile file{"", "types", plugins[id], {sim::kLedgerType}, ""};
@@ -231,7 +235,7 @@ bool NodeHarness::run_lanes(Machine& m) {
       done = std::move(*quick);
     else
       m.apply_lane->run(&m.apply_jobs, &done);
-    if (done.halted.code() == RAFTCS_ERR_PLUGIN_LOAD || done.awaits_memory)
+    if (done.halted.code() == RAFTCS_ERR_PLUGIN_LOAD || done.awaits_memory || m.has_failed_jump)
       m.apply_retry_at = now_ + kLaneRetryNs;
     else if (!done.halted.is_ok())
       give_up("applying halted: " + done.halted.text());

@@ -126,7 +126,7 @@ class NodeHarness {
     Mono snapshot_job_ends_at = Mono::never();
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
-    bool awaits_applied = false, hold_dry_runs = false;
+    bool awaits_applied = false, hold_dry_runs = false, has_failed_jump = false;
     uint64_t peer_frames = 0, peer_bytes = 0;
     uint64_t link_bytes_per_second = 0;
     Mono link_busy_until;

@@ -19,10 +19,10 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"low_memory", Severity::warning},       {"slow_readers", Severity::warning},
       {"slow_snapshot", Severity::warning},    {"changed_code", Severity::warning},
       {"service", Severity::critical},         {"no_snapshot", Severity::warning},
-      {"no_space", Severity::critical},        {"damaged", Severity::warning},
-      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
-      {"stalled", Severity::critical},         {"halted", Severity::critical},
-      {"failed", Severity::critical},
+      {"no_space", Severity::critical},        {"old_members", Severity::critical},
+      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
+      {"diverged", Severity::critical},        {"stalled", Severity::critical},
+      {"halted", Severity::critical},          {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }
@@ -34,7 +34,8 @@ std::string public_text(const NodeState& node, Trouble trouble) {
       Trouble::contradicted,  Trouble::lost_end,      Trouble::no_space,
       Trouble::diverged,      Trouble::table_quota,   Trouble::idempotency_keys,
       Trouble::failing_calls, Trouble::low_memory,    Trouble::overload,
-      Trouble::reply_cache,   Trouble::slow_snapshot, Trouble::bootstrap};
+      Trouble::reply_cache,   Trouble::slow_snapshot, Trouble::bootstrap,
+      Trouble::old_members};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

@@ -1,7 +1,7 @@
 // levels.cpp: see levels.hpp.
 //
-// Invariant: a feature level is proposed only once every member, including learners, has reported
-// support. Raising it is irreversible: a member without support halts at that entry.
+// Invariant: a level above the floor is proposed only once every member, including learners, has
+// reported support. Raising it is irreversible: a member without support halts at that entry.
 //
 // A cluster without services counts as new and starts at the highest level. It waits for
 // late-starting members, also once it has services (pending_bootstrap.hpp).
@@ -48,7 +48,8 @@ uint32_t level_of_all(const NodeState& node, const MemberOffers& offers) {
 }
 
 Levels::Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers)
-    : node_(node),
+    : floor(node, proposals, offers),
+      node_(node),
       clients_(clients),
       proposals_(proposals),
       offers_(offers),
@@ -66,6 +67,7 @@ void Levels::began_serving() {
 }
 
 void Levels::lost() {
+  floor.lost_leadership();
   is_choosing_ = false;
   ask_again_at_ = Mono::never();
 }
@@ -85,7 +87,9 @@ void Levels::ask_for_new_cluster() {
               });
 }
 
-void Levels::tick() { ask_for_new_cluster(); }
+void Levels::tick() {
+  if (node_.now >= ask_again_at_) ask_for_new_cluster();
+}
 
 void Levels::raise(const AdminOrigin& origin, const json& args) {
   const uint64_t token = asked_.add(origin, {node_.cluster_level, flag_arg(args, "dry_run"), {}});
@@ -116,7 +120,7 @@ void Levels::told(const Call& call) {
 }
 
 void Levels::raised(const rsm::LevelRaised& raised) {
-  if (node_.serving() && raised.level != node_.cluster_level)
+  if (node_.is_established_leader() && raised.level != node_.cluster_level)
     node_.log_line(RAFTCS_LOG_INFO, "the cluster is at feature level " +
                                         std::to_string(raised.level) + " from entry " +
                                         to_string(raised.index) +

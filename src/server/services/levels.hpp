@@ -1,10 +1,12 @@
 // levels.hpp: the cluster feature level, which limits the operations in the log (rsm/ops.hpp).
-// Raised by an administrator, or automatically in a new cluster (levels.cpp).
+// Above its floor, it is raised by an administrator, or automatically in a new cluster.
 #pragma once
 
+#include <algorithm>
 #include <nlohmann/json_fwd.hpp>
 
 #include "server/core/waiting_calls.hpp"
+#include "server/services/level_floor.hpp"
 #include "server/services/offers.hpp"
 #include "server/sessions/proposals.hpp"
 
@@ -26,7 +28,9 @@ class Levels {
   // A new cluster is choosing its first level, so the present one says nothing about its members.
   bool is_choosing() const { return is_choosing_; }
   void tick();
-  Mono next() const { return ask_again_at_; }
+  Mono next() const { return std::min(ask_again_at_, floor.next()); }
+
+  LevelFloor floor;
 
  private:
   struct LevelRequest {

@@ -7,6 +7,7 @@
 #include "server/services/offers.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "raft/membership.hpp"
@@ -19,10 +20,8 @@ namespace {
 constexpr DurationNs kAskAgainNs = 200 * kNsPerMs;
 constexpr size_t kAskersMax = 1024;  // requests of peers that wait for the apply thread
 
-// Whether the request is about a capability of the node itself, which depends on neither the
-// plugins nor the apply thread.
-bool is_of_node(const std::vector<wire::TypeOffer>& types) {
-  return types.size() == 1 && types.front().type == wire::kReadsOffer;
+bool asks_only_for(const wire::PeerOffers& request, std::string_view type) {
+  return request.types.size() == 1 && request.types.front().type == type;
 }
 
 }  // namespace
@@ -39,6 +38,11 @@ void Offers::ask(std::vector<std::string> types, DurationNs patience, Absent abs
   round.done = std::move(done);
   node_.out.apply.push_back(ApplyFindOffers{number, round.types});
   ask_missing(number, round, node_.now);
+}
+
+void Offers::ask_level_until(IsEnough is_enough, DurationNs patience, Done done) {
+  ask({rsm::kLevelType}, patience, Absent::wait, std::move(done));
+  rounds_.at(count_).is_enough = std::move(is_enough);
 }
 
 void Offers::ask_one(NodeId member, const std::string& type, DurationNs patience, OneDone done) {
@@ -79,6 +83,7 @@ const Offers::Answer* Offers::answer_of(const Round& round, const raft::Member& 
 
 // Only the leader knows which members are reachable. Any other node waits for all of them.
 bool Offers::is_complete(const Round& round, Mono now) const {
+  if (round.is_enough && round.is_enough(by_type(round))) return true;
   const bool knows = node_.leads() && round.absent == Absent::skip_soon && now >= round.skip_at;
   const std::set<NodeId> up = knows ? node_.members_up() : std::set<NodeId>();
   const std::vector<raft::Member>& members = node_.raft.membership().members;
@@ -98,9 +103,11 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
     if (is_complete(round->second, node_.now)) end(o.round, node_.now);
     return;
   }
-  if (is_of_node(o.types))
+  if (asks_only_for(o, wire::kReadsOffer))  // followers of release 0.9 ask before they read
     return send(e.from, {true, o.round, {{wire::kReadsOffer, 1, 1, false, {}}}});
-  if (node_.identity.witness)  // a witness has no apply thread
+  // A witness has no apply thread. That of another member may be busy, while a leader below the
+  // lowest feature level waits for this reply before it serves.
+  if (node_.identity.witness || asks_only_for(o, rsm::kLevelType))
     return send(e.from, {true, o.round, {{rsm::kLevelType, 1, rsm::kLevelMax, false, {}}}});
   if (const auto vote = o.types.size() == 1 && vote_on ? vote_on(o.types[0].type) : std::nullopt)
     return send(e.from, {true, o.round, {*vote}});

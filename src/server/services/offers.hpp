@@ -25,6 +25,10 @@ class Offers {
   // limit the number of rounds.
   void ask(std::vector<std::string> types, DurationNs patience, Absent absent, Done done);
 
+  // Asks for the members' feature levels. Also ends as soon as the replies so far are enough.
+  using IsEnough = std::function<bool(const OffersByType& offers)>;
+  void ask_level_until(IsEnough is_enough, DurationNs patience, Done done);
+
   // ask_one() polls a single other member. The list holds its offer, or is empty.
   using OneDone = std::function<void(const MemberOffers& offers, Mono now)>;
   void ask_one(NodeId member, const std::string& type, DurationNs patience, OneDone done);
@@ -55,6 +59,7 @@ class Offers {
       return only ? m.id == only : m.role != raft::MemberRole::leaving;
     }
     Absent absent = Absent::skip_soon;
+    IsEnough is_enough;  // empty: the round needs all replies
     Done done;
     std::map<NodeId, Answer> answers;
   };

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/address_space.hpp"
 #include "server/services/levels.hpp"
@@ -40,13 +41,6 @@ constexpr uint64_t kDescriptorsForClients = 128;  // also for peers, the log and
 // The name of the service that a new cluster creates for a type.
 std::string name_for(const std::string& type) { return type.substr(type.rfind('.') + 1); }
 
-// Members of an older release would halt at the operation.
-uint32_t level_needed(const rsm::CreateService& op) {
-  if (op.exported) return rsm::kLevelImports;
-  if (op.has_directory) return rsm::kLevelDirectories;
-  return op.tables ? rsm::kLevelTables : op.apart ? rsm::kLevelServices : 0;
-}
-
 // An import may replace a service of its type that has continued since the export. As after a
 // restore, the microseconds since 1970 exceed every transaction number that this one has used.
 uint64_t head_floor(const NodeState& node, const std::string& type) {
@@ -58,6 +52,11 @@ uint64_t head_floor(const NodeState& node, const std::string& type) {
 
 bool has_silent(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told; });
+}
+
+MemberOffers silent_members(MemberOffers members) {
+  std::erase_if(members, [](const MemberOffer& m) { return m.told; });
+  return members;
 }
 
 bool has_unreachable(const MemberOffers& members) {
@@ -145,12 +144,9 @@ void Services::try_first() {
                   return initial().first_services.clear();  // they exist, or leadership was lost
                 const MemberOffers& members = offers.at(rsm::kLevelType);
                 address_space_ = offers.at(kAddressSpaceOffer);
-                uint32_t level = first_level_ = raise_level(members);
-                if (has_silent(members)) {
-                  unfinished_.emplace();
-                  // Decoupled services wait for this level.
-                  level = std::max(level, rsm::kLevelServices);
-                }
+                const uint32_t level = first_level_ = raise_level(members);
+                first_silent_ = silent_members(members);
+                if (has_silent(members)) unfinished_.emplace();
                 ApplyTryServices job{kAutoServices, {}};
                 for (const auto& [name, type] : wanted) {
                   const Result<uint32_t> version = version_for(name, type, offers.at(type));
@@ -170,6 +166,16 @@ uint32_t Services::raise_level(const MemberOffers& members) {
   const uint32_t level = std::max(node_.cluster_level, level_of_all(node_, members));
   if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
   return level;
+}
+
+// While an initial member is silent, a new cluster stays at the lowest feature level, and would
+// give a service its lowest behaviour version. Tables need the rules of the highest level from
+// their first command, and an old behaviour of SQL can delete rows. A witness has no plugins.
+bool Services::awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const {
+  return std::ranges::any_of(silent, [&](const MemberOffer& each) {
+    const raft::Member* member = raft::find_member(node_.raft.membership(), each.id);
+    return member != nullptr && (op.tables || (op.apart && !member->witness));
+  });
 }
 
 // Whether a new service of this type is decoupled, so that its faults delay no other service
@@ -297,7 +303,7 @@ bool Services::is_new_cluster() const {
   return node_.cluster_level < rsm::kLevelMax && (pending_ || node_.services_made == 0);
 }
 
-// An inline service stays inline, so a new cluster settles its level before it chooses the mode.
+// A new cluster settles its feature level before it creates a service.
 Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType& offers) {
   const std::string &name = creation->name, &type = creation->type;
   RCS_ASSIGN(version, version_for(name, type, offers.at(type)));
@@ -307,13 +313,8 @@ Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType
   if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
     const MemberOffers& members = offers.at(rsm::kLevelType);
     creation->level = raise_level(members);
+    creation->silent = silent_members(members);
     if (has_silent(members)) record_pending({});
-    if (has_silent(members) && creation->level < rsm::kLevelServices &&
-        runs_apart(type, rsm::kLevelServices))
-      return Status(RAFTCS_ERR_BAD_STATE,
-                    "service '" + name + "' was not created: a new cluster needs all its initial " +
-                        "members before it can run a plugin in its own process, and " +
-                        who_was_not_asked(members) + ". Start or remove that member, and retry");
   }
   return creation_of(name, type, version, creation->level);
 }
@@ -336,16 +337,13 @@ void Services::tried_first(ServicesTried& done) {
   for (auto& [op, status] : done.tried) {
     if (done.in_own_process && !node_.initial_decoupled.contains(op.name))
       continue;  // an earlier term's
-    if (status.is_ok() && first_level_ < level_needed(op)) {
-      status = check_level(node_, level_needed(op));
-      if (unfinished_) {
-        unfinished_->insert(op.type);
-        initial().first_services.erase(op.name);
-        initial().initial_decoupled.insert(op.name);
-        node_.log_line(RAFTCS_LOG_WARNING,
-                       "service '" + op.name + "' waits for all initial members to start");
-        continue;
-      }
+    if (status.is_ok() && unfinished_ && awaits_members(op, first_silent_)) {
+      unfinished_->insert(op.type);
+      initial().first_services.erase(op.name);
+      initial().initial_decoupled.insert(op.name);
+      node_.log_line(RAFTCS_LOG_WARNING,
+                     "service '" + op.name + "' waits for all initial members to start");
+      continue;
     }
     if (status.is_ok()) status = check_mappable(op, done);
     if (!status.is_ok()) {
@@ -384,8 +382,8 @@ void Services::propose_first() {
 
 // --- late members -------------------------------------------------------------------------------
 //
-// An initial member that has not started may run any release, so the cluster begins with what every
-// release can apply. Whichever member leads does the rest when all have reported what they support.
+// An initial member that has not started may run the previous release, and have older plugins.
+// Whichever member leads finishes the bootstrap when all have reported what they support.
 
 void Services::record_pending(const std::set<std::string>& types) {
   if (!pending_) proposals_.add(PendingBootstrap::record(types, node_.environment.random->uuid()));
@@ -466,8 +464,6 @@ void Services::tried_late(const ServicesTried& done) {
         proposals_.add_alone(rsm::RaiseVersion{service.num, op.apply_version, op.capabilities});
     } else if (!status.is_ok()) {
       not_made(op.name, status);
-    } else if (first_level_ < level_needed(op)) {
-      not_made(op.name, check_level(node_, level_needed(op)));
     } else if (const Status mappable = check_mappable(op, done); !mappable.is_ok()) {
       not_made(op.name, mappable);
     } else if (op.apart && !done.in_own_process) {
@@ -500,8 +496,11 @@ void Services::tried(ServicesTried&& done) {
   if (op.exported) op.exported->head = std::max(op.exported->head, head_floor(node_, op.type));
   if (status.is_ok() && op.exported && !op.tables)
     status = {RAFTCS_ERR_UNSUPPORTED, "the type '" + op.type + "' is not a table service here"};
-  if (status.is_ok() && creation->level < level_needed(op))
-    status = check_level(node_, level_needed(op));
+  if (status.is_ok() && awaits_members(op, creation->silent))
+    status = {RAFTCS_ERR_BAD_STATE,
+              "service '" + op.name + "' was not created: a new cluster needs all its initial " +
+                  "members before it can run a plugin in its own process, and " +
+                  who_was_not_asked(creation->silent) + ". Start or remove that member, and retry"};
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);
   if (status.is_ok()) status = check_mappable(op, done);
   if (status.is_ok() && op.apart && !done.in_own_process)

@@ -57,6 +57,7 @@ class Services {
   rsm::CreateService creation_of(const std::string& name, const std::string& type, uint32_t version,
                                  uint32_t level) const;
   bool runs_apart(const std::string& type, uint32_t level) const;
+  bool awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const;
   Status check_descriptors(const rsm::CreateService& op) const;
   Status check_mappable(const rsm::CreateService& op, const ServicesTried& done) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;
@@ -89,6 +90,7 @@ class Services {
     std::string not_asked;  // members that may lack its plugin
     uint32_t level = 1;     // in force when it is applied
     std::optional<rsm::ExportedService> exported{};
+    MemberOffers silent{};  // the initial members that a new cluster still waits for
   };
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
@@ -98,6 +100,7 @@ class Services {
   MemberOffers address_space_;  // as the members reported it for the latest creation
   WaitingCalls<> lists_;        // of plugins
   uint32_t first_level_ = 1;    // the feature level at which the initial services are created
+  MemberOffers first_silent_;   // the members that had not replied by then
   // Set if an initial member or service had not started by then: the types to record with `held_`.
   std::optional<std::set<std::string>> unfinished_;
   std::optional<PendingBootstrap> pending_;  // as applied

@@ -1,9 +1,8 @@
 // pending_bootstrap.hpp: the log's record of a bootstrap that waits for an initial member, or for a
 // decoupled service that starts slowly.
 //
-// A late member may run any release, so the record must be an operation of feature level 1 that
-// every release keeps in its snapshots. It is a session without a client. Its id is fixed, which no
-// client can choose, and its capabilities list the types whose services are unfinished.
+// The record is a session without a client. Its id is fixed, which no client can choose, and its
+// capabilities list the types whose services are unfinished.
 #pragma once
 
 #include <optional>

@@ -53,6 +53,7 @@ struct Model {
     uint64_t made = 0, counted = 0, uncounted = 0;
   };
   Limits limits;
+  uint32_t level = 1;
   std::map<uint64_t, Session> sessions;
   std::map<uint64_t, uint64_t> proofs;                 // of live sessions
   std::map<uint64_t, std::vector<std::string>> lines;  // of each service
@@ -152,6 +153,7 @@ struct Model {
     if (!has_refused) s.refused_to = 0;
     if ((has_refused && c.id.value > s.refused_from) || !has_room(s, c.id.value) ||
         c.id.value >= s.floor + limits.replies_max) {
+      if (level < kLevelOrder) return {ReplyKind::too_many_replies, 0, {}};
       if (!has_refused || c.id.value < s.refused_from) s.refused_from = c.id.value;
       s.refused_to = std::max(s.refused_to, c.id.value);
       return {ReplyKind::too_many_replies, 0, {}};
@@ -314,7 +316,7 @@ void check_op(Model* m, const Op& op, int64_t now, std::vector<ModelReply>* expe
     Model::Session& st = m->sessions[take->session.value];
     if (take->holder.value >> 32 <= st.holder >> 32) return;  // decision 0021
     st.holder = take->holder.value;
-    st.overtaken_below = st.highest;
+    if (m->level >= kLevelOrder) st.overtaken_below = st.highest;
     st.last_active = now;
   } else if (const auto* touch = std::get_if<Touch>(&op)) {
     for (SessionNum n : touch->sessions)
@@ -338,17 +340,20 @@ void check_op(Model* m, const Op& op, int64_t now, std::vector<ModelReply>* expe
       m->lines[num].push_back("started " + std::to_string(session));
     if (num > 2) ++m->tally->met["a service created among sessions"];
   } else if (const auto* drop = std::get_if<DropService>(&op)) {
-    if (m->names.erase(drop->service.value) == 0) return;
+    if (m->level < kLevelServices || m->names.erase(drop->service.value) == 0) return;
     m->lines.erase(drop->service.value);
     m->versions.erase(drop->service.value);
     ++m->changes;
     ++m->tally->met["a service dropped"];
   } else if (const auto* rename = std::get_if<RenameService>(&op)) {
+    if (m->level < kLevelServices) return;
     const auto it = m->names.find(rename->service.value);
     if (it == m->names.end() || rename->name == "bad name" || m->is_taken(rename->name)) return;
     it->second = rename->name;
     ++m->changes;
     ++m->tally->met["a service renamed"];
+  } else if (const auto* higher = std::get_if<RaiseLevel>(&op)) {
+    m->level = std::max(m->level, higher->level);
   } else if (const auto* raise = std::get_if<RaiseVersion>(&op)) {
     const auto it = m->versions.find(raise->service.value);
     if (it == m->versions.end() || raise->apply_version <= it->second) return;
@@ -396,14 +401,15 @@ Limits small_limits() {
   return limits;
 }
 
-void run_model(uint64_t seed, unsigned entries, Tally* tally) {
+// The log begins at `level`, and rises to the floor for its last quarter, as under a new leader.
+void run_model(uint64_t seed, unsigned entries, Tally* tally, uint32_t level = kLevelMax) {
   Random random(seed);
   auto rig = std::make_unique<Rig>(small_limits());
   Rig twin(small_limits());  // sees the same log and is never restored
   Model model;
   model.limits = small_limits();
   model.tally = tally;
-  const std::vector<Op> begin = {RaiseLevel{kLevelMax}, CreateService{"one", "org.test.scribe"},
+  const std::vector<Op> begin = {RaiseLevel{level}, CreateService{"one", "org.test.scribe"},
                                  CreateService{"two", "org.test.serial"},
                                  CreateService{"three", "org.test.alarm"}};
   rig->apply(begin);
@@ -424,6 +430,7 @@ void run_model(uint64_t seed, unsigned entries, Tally* tally) {
       add_burst(&random, model.sessions.rbegin()->first, &ops);
     if (left_open) ops.push_back(*std::exchange(left_open, std::nullopt));
     if (random.below(160) == 0 && !model.sessions.empty()) left_open = add_overload(model, &ops);
+    if (e == entries - entries / 4 && level < kLevelFloor) ops = {RaiseLevel{kLevelFloor}};
     std::vector<ModelReply> expected, replies;
     ++model.entry;
     for (const Op& op : ops) check_op(&model, op, rig->now_ms, &expected);
@@ -472,6 +479,17 @@ TEST(Model, T_M25_RandomLogsAgree) {
         "a version raised", "restored", "replies were counted", "one entry made it all",
         "the lowest open id waits for an entry"})
     EXPECT_GT(tally.met[event], 5u) << event;
+}
+
+// No leader serves below the floor, but old logs and the leaders of the previous release do.
+TEST(Model, RandomLogsAgreeAtEveryLevel) {
+  for (uint32_t level = 1; level < kLevelMax; ++level) {
+    Tally tally;
+    ASSERT_TRUE(rc::check("level " + std::to_string(level),
+                          [&](uint64_t seed) { run_model(seed, 60, &tally, level); }));
+    EXPECT_GT(tally.replies[ReplyKind::too_many_replies], 5u) << level;
+    EXPECT_GT(tally.met["restored"], 5u) << level;
+  }
 }
 
 // Every command that is still cached gives the same reply again, byte for byte, also from a

@@ -467,11 +467,10 @@ TEST_F(StateFilesTest, AreCheckedWithTheLog) {  // raftcs log verify
   EXPECT_GE(found, 3u);  // some bytes are not part of the referenced checkpoint
 }
 
-// For an inline service, every node snapshot would have to contain all the files.
-TEST(StateFiles, RequireTheFeatureLevelOfDecoupledServices) {
+TEST(StateFiles, ANewClusterNeedsAllItsMembersForADecoupledService) {
   NodeHarness cluster(
       3, [](server::Options& o) { o.auto_services = true; }, StateFilesTest::types());
-  cluster.kill(3);  // so that the level stays at 1
+  cluster.kill(3);
   const uint64_t leader = cluster.wait_for_leader();
   ASSERT_NE(leader, 0u);
   cluster.run(5 * kNsPerSecond);

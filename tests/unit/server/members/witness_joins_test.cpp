@@ -14,8 +14,7 @@ class WitnessJoinsTest : public MembershipTest {
  protected:
   void SetUp() override {
     found(2);
-    ASSERT_TRUE(c().run_until([this] { return status(leader())["level"] >= rsm::kLevelWitness; },
-                              20 * kNsPerSecond));
+    ASSERT_NE(leader(), 0u);
   }
   void add_witness(uint64_t id) {
     ASSERT_EQ(c().start_joiner(true), id);
@@ -111,27 +110,6 @@ TEST_F(WitnessJoinsTest, AWitnessRejectsVerbsThatNeedData) {
   EXPECT_NE(at_leader("transfer", {{"to", 3}}).find("never leads"), std::string::npos);
   EXPECT_NE(at_leader("reseed_plan", {{"id", 3}}).find("no data"), std::string::npos);
   EXPECT_TRUE(c().admin(3, "drain").status.is_ok()) << "a restart may be prepared so";
-}
-
-// A member that does not understand such a configuration would stall at it.
-TEST(WitnessLevelTest, NoWitnessIsAddedBelowItsFeatureLevel) {
-  NodeHarness c(3);
-  c.kill(3);
-  const uint64_t leader = c.wait_for_leader();
-  ASSERT_NE(leader, 0u);
-  const auto refused =
-      c.admin(leader, "member_change", json{{"changes", {witness(4)}}, {"dry_run", true}}.dump());
-  EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_NE(refused.status.text().find("raftcs level raise"), std::string::npos);
-}
-
-// Every member of such a cluster understands its first configuration, so none needs to be asked.
-TEST(WitnessLevelTest, AClusterBootstrappedWithAWitnessStartsAtTheWitnessLevel) {
-  NodeHarness c(3, [](server::Options& options) { options.cluster.at(2).witness = true; });
-  c.kill(2);
-  ASSERT_EQ(c.wait_for_leader(), 1u);
-  c.run(5 * kNsPerSecond);  // kLevelPatienceNs
-  EXPECT_EQ(json::parse(c.admin(1, "status").json)["level"], rsm::kLevelWitness);
 }
 
 }  // namespace

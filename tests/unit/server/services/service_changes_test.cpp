@@ -1,4 +1,4 @@
-// Dropping and renaming services, and raising the feature level that this needs.
+// Dropping and renaming services, and the feature level of a new cluster.
 #include <gtest/gtest.h>
 
 #include "raftcs_plugin.hpp"
@@ -149,10 +149,7 @@ TEST(LevelsTest, ANewClusterRaisesItsLevelWhenItsLastMemberStarts) {
   const auto level = [&](uint64_t id) {
     return json::parse(c.admin(id, "status").json).at("level").get<uint32_t>();
   };
-  EXPECT_EQ(level(leader), 1u);
-  const auto refused = c.admin(leader, "service_drop", R"({"name":"ledger"})");
-  EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_NE(refused.status.text().find("raftcs level raise"), std::string::npos);
+  EXPECT_EQ(level(leader), rsm::kLevelFloor);
   const auto early = c.admin(leader, "level_raise");
   EXPECT_EQ(early.status.code(), RAFTCS_ERR_BAD_STATE);
   EXPECT_NE(early.status.text().find("member 3 is unreachable"), std::string::npos)

@@ -59,11 +59,10 @@ void EarlyReplies::taken(const rsm::AnswersTaken& taken) {
   send(service->first, service->second);
 }
 
-// Leaders of releases below kLevelEarly may skip any command whose reply is not in the log.
 bool EarlyReplies::may_send(const Open& open) const {
   return !open.askers.empty() && open.replies.size() == open.askers.size() && node_.serving() &&
-         node_.cluster_level >= rsm::kLevelEarly && open.entry.term == node_.raft.term() &&
-         !proposals_.are_held_up() && proposals_.last_time() - open.entry.time < kEarlyNs;
+         open.entry.term == node_.raft.term() && !proposals_.are_held_up() &&
+         proposals_.last_time() - open.entry.time < kEarlyNs;
 }
 
 void EarlyReplies::send(ServiceNum num, Service& service) {
@@ -93,7 +92,7 @@ void EarlyReplies::drop_sent(std::vector<rsm::Reply>* replies) const {
 
 bool EarlyReplies::may_have_been_sent(ServiceNum service, Index entry) const {
   const auto found = services_.find(service);
-  if (found == services_.end() || node_.cluster_level < rsm::kLevelEarly) return false;
+  if (found == services_.end()) return false;
   const auto& [sent, waiting] = found->second;
   if (find_entry(sent, entry) != sent.end()) return true;
   const auto open = find_entry(waiting, entry);

@@ -47,8 +47,6 @@ LeaseSetting::LeaseSetting(NodeState& node, Clients& clients)
 void LeaseSetting::set(const AdminOrigin& origin, const nlohmann::json& args, Mono now) {
   const Result<DurationNs> wanted_ns = lease_of(args, node_.options.election_timeout_ns);
   if (!wanted_ns) return clients_.answer(origin, wanted_ns.status());
-  if (const Status level = check_level(node_, rsm::kLevelLease); *wanted_ns != 0 && !level.is_ok())
-    return clients_.answer(origin, level);
   if (running() && *wanted_ns != wanted_ns_)
     return clients_.answer(
         origin, {RAFTCS_ERR_CONFIG_IN_PROGRESS,

@@ -195,9 +195,6 @@ void MemberChanges::change(const AdminOrigin& origin, const json& args, Mono now
     if (change->verb == MemberVerb::replace && change->other == change->id &&
         change->incarnation.is_zero())
       change->incarnation = contacts_.other_disk_of(change->id);
-    if (change->witness)
-      if (const Status level = check_level(node_, rsm::kLevelWitness); !level.is_ok())
-        return refuse(level);
     changes.push_back(std::move(*change));
   }
   MemberOp op;
@@ -284,7 +281,7 @@ void MemberChanges::drive(Mono now) {
 // can never apply them. A member with too little memory catches up too, and fails later.
 bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& learners,
                                        Mono now) {
-  if (learners.empty() || op.force || op.heals || node_.cluster_level <= 1) return true;
+  if (learners.empty() || op.force || op.heals) return true;
   if (op.checks_awaited) return *op.checks_awaited == 0;
   op.checks_awaited = 2 * learners.size();
   op.text = "waiting for the new voters to report their feature level and memory";

@@ -10,7 +10,6 @@
 
 #include "base/check.hpp"
 #include "server/core/admin_json.hpp"
-#include "server/services/levels.hpp"
 #include "server/services/services.hpp"
 
 namespace raftcs::server {
@@ -49,8 +48,6 @@ ServiceChanges::ServiceChanges(NodeState& node, Clients& clients, Proposals& pro
 void ServiceChanges::drop(const AdminOrigin& origin, const json& args) {
   const Result<rsm::ServiceInfo> service = service_named(node_, text_arg(args, "name"));
   if (!service) return clients_.answer(origin, service.status());
-  if (const Status level = check_level(node_, rsm::kLevelServices); !level.is_ok())
-    return clients_.answer(origin, level);
   if (flag_arg(args, "dry_run")) {
     if (const Status& stands = node_.standstill(); !stands.is_ok())
       return clients_.answer(origin, stands);
@@ -71,8 +68,6 @@ void ServiceChanges::rename(const AdminOrigin& origin, const json& args) {
   if (node_.services.contains(to))
     return clients_.answer(origin,
                            {RAFTCS_ERR_ALREADY_EXISTS, "service '" + to + "' already exists"});
-  if (const Status level = check_level(node_, rsm::kLevelServices); !level.is_ok())
-    return clients_.answer(origin, level);
   if (proposed_.add(origin, {*service, to}) != 0)
     proposals_.add_alone(rsm::RenameService{service->num, to});
 }
@@ -84,8 +79,6 @@ void ServiceChanges::set_reply_mode(const AdminOrigin& origin, const json& args)
   if (mode != "early" && mode != "logged")
     return clients_.answer(
         origin, {RAFTCS_ERR_INVALID_ARGUMENT, R"("replies" must be "early" or "logged")"});
-  if (const Status level = check_level(node_, rsm::kLevelReplyModes); !level.is_ok())
-    return clients_.answer(origin, level);
   service->early_replies = mode == "early";
   if (reply_modes_.add(origin, *service) != 0)
     proposals_.add_alone(rsm::SetReplyMode{service->num, service->early_replies});

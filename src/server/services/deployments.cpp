@@ -29,7 +29,6 @@ Result<ServiceNum> Deployments::table_service_named(const nlohmann::json& args) 
   if (services_.find(service.num) == nullptr)
     return Status(RAFTCS_ERR_UNSUPPORTED,
                   "service '" + name + "' is not a table service; see 'raftcs plugin list'");
-  RCS_TRY(check_level(node_, rsm::kLevelDeployments));
   return service.num;
 }
 

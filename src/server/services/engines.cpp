@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "server/core/admin_json.hpp"
-#include "server/services/levels.hpp"
 #include "server/services/services.hpp"
 
 namespace raftcs::server {
@@ -50,7 +49,6 @@ Status propose_engine_change(const NodeState& node, const Replicas& replicas, Pr
   if (!plugin::names_library(version) || !plugin::has_fingerprint(version))
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "the new plugin's version must name an engine and its fingerprint: use a later file"};
-  RCS_TRY(check_level(node, rsm::kLevelEngines));
   if (replica->engine_changed_at() && replica->engines().back().plugin == version)
     return Status::ok();
   if (replica->is_changing_engine())

@@ -44,7 +44,6 @@ KeyRetention::KeyRetention(NodeState& node, Clients& clients, Proposals& proposa
 }
 
 Result<ServiceNum> KeyRetention::find_service(const nlohmann::json& args) const {
-  RCS_TRY(check_level(node_, rsm::kLevelKeyStore));
   const auto service = node_.services.find(text_arg(args, "name"));
   if (service == node_.services.end())
     return Status(RAFTCS_ERR_NOT_FOUND, "there is no such service; see: raftcs service list");
@@ -102,21 +101,16 @@ void KeyRetention::update_health() {
   const uint64_t margin = had_warning ? kKeysHysteresisPercent : 0;
   const auto shortage =
       forecast_keys(node_.names, node_.options.name_keep_ms, kKeysFullPercent - margin);
-  const bool is_scarce = shortage || (node_.cluster_level < rsm::kLevelKeyStore &&
-                                      node_.names.used_percent + margin >= rsm::kKeysScarcePercent);
+  const bool is_scarce = shortage.has_value();
   // A forecast that a burst has overtaken gives useless advice.
   const bool is_full = shortage && shortage->within_hours == 0;
   if (std::exchange(was_full_, is_full) != is_full && is_full) reword_at_ = {};
   if (is_scarce == had_warning && (!is_scarce || node_.now < reword_at_)) return;
   reword_at_ = node_.now + kKeysRewordNs;
-  const Status warning(RAFTCS_ERR_RESOURCE_LIMIT,
-                       shortage
-                           ? key_shortage_text(*shortage, name_of(shortage->service))
-                           : "idempotency keys have reached 80% of their limit. At 100%, commands "
-                             "with a new key are refused. Run 'raftcs level raise' and 'raftcs "
-                             "table quota auto', or lower limits.name_keep_ms on every member");
-  node_.set_warning(Trouble::idempotency_keys, is_scarce ? warning : Status(),
-                    "idempotency keys have enough room again");
+  Status warning;
+  if (shortage)
+    warning = {RAFTCS_ERR_RESOURCE_LIMIT, key_shortage_text(*shortage, name_of(shortage->service))};
+  node_.set_warning(Trouble::idempotency_keys, warning, "idempotency keys have enough room again");
 }
 
 }  // namespace raftcs::server

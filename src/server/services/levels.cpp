@@ -7,10 +7,8 @@
 // late-starting members, also once it has services (pending_bootstrap.hpp).
 #include "server/services/levels.hpp"
 
-#include <algorithm>
 #include <utility>
 
-#include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 
 namespace raftcs::server {
@@ -27,7 +25,7 @@ constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
 std::string describe_levels(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
   if (!m.told && !m.heard) return name + " is unreachable";
-  if (!m.told || !m.has_type()) return name + " runs an older release of raftcs";
+  if (!m.told || !m.has_type()) return name + " has not reported its level";
   return name + " supports levels up to " + std::to_string(m.max);
 }
 
@@ -39,13 +37,6 @@ std::string members_lacking_level(const MemberOffers& offers, uint32_t level) {
 }
 
 }  // namespace
-
-// A cluster may have been bootstrapped with a witness. Every member then supports kLevelWitness,
-// because an older release could not be part of that configuration.
-uint32_t level_of_all(const NodeState& node, const MemberOffers& offers) {
-  const bool has_witness = raft::find_witness(node.raft.membership()) != nullptr;
-  return std::max(highest_of_all(offers), has_witness ? rsm::kLevelWitness : 0);
-}
 
 Levels::Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers)
     : floor(node, proposals, offers),
@@ -62,13 +53,11 @@ Levels::Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& 
 }
 
 void Levels::began_serving() {
-  is_choosing_ = node_.services_made == 0 && node_.cluster_level < rsm::kLevelMax;
-  if (is_choosing_) ask_for_new_cluster();
+  if (node_.services_made == 0 && node_.cluster_level < rsm::kLevelMax) ask_for_new_cluster();
 }
 
 void Levels::lost() {
   floor.lost_leadership();
-  is_choosing_ = false;
   ask_again_at_ = Mono::never();
 }
 
@@ -78,9 +67,8 @@ void Levels::ask_for_new_cluster() {
               [this](const OffersByType& by_type, Mono now) {
                 const MemberOffers& offers = by_type.at(rsm::kLevelType);
                 if (!node_.serving() || node_.cluster_level >= rsm::kLevelMax) return;
-                const uint32_t level = level_of_all(node_, offers);
-                is_choosing_ = level > node_.cluster_level;
-                if (is_choosing_)
+                const uint32_t level = highest_of_all(offers);
+                if (level > node_.cluster_level)
                   proposals_.add_alone(rsm::RaiseLevel{level});
                 else if (!who_was_not_asked(offers).empty())
                   ask_again_at_ = now + kAskSilentAgainNs;
@@ -126,7 +114,6 @@ void Levels::raised(const rsm::LevelRaised& raised) {
                                         to_string(raised.index) +
                                         " on: members of older releases can no longer participate");
   node_.edit(Owner<Levels>()).cluster_level = raised.level;
-  is_choosing_ = false;
   if (node_.cluster_level >= rsm::kLevelMax) ask_again_at_ = Mono::never();
   for (const Call& call : proposed_.take_all())
     answer(call, Status::ok(), raised.level, raised.index);

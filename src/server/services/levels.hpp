@@ -12,9 +12,6 @@
 
 namespace raftcs::server {
 
-// Returns the highest level that every member is known to support.
-uint32_t level_of_all(const NodeState& node, const MemberOffers& offers);
-
 class Levels {
  public:
   Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers);
@@ -25,8 +22,6 @@ class Levels {
   void restored(uint32_t level) { node_.edit(Owner<Levels>()).cluster_level = level; }
   void raised(const rsm::LevelRaised& raised);
   void lost();  // this node has lost leadership
-  // A new cluster is choosing its first level, so the present one says nothing about its members.
-  bool is_choosing() const { return is_choosing_; }
   void tick();
   Mono next() const { return std::min(ask_again_at_, floor.next()); }
 
@@ -48,7 +43,6 @@ class Levels {
   Proposals& proposals_;
   Offers& offers_;
   WaitingCalls<LevelRequest> asked_, proposed_;
-  bool is_choosing_ = false;
   Mono ask_again_at_ = Mono::never();  // when to poll the members that were silent at bootstrap
 };
 

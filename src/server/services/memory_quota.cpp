@@ -187,8 +187,6 @@ void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {
   const Result<std::optional<rsm::QuotaShare>> share = parse_quota_share(args);
   if (!share) return clients_.answer(origin, share.status());
   const rsm::SetQuota op{.setting = *setting, .share = *share};
-  const Status level = check_level(node_, op.share ? rsm::kLevelQuotaShare : rsm::kLevelQuota);
-  if (!level.is_ok()) return clients_.answer(origin, level);
   if (proposed_.add(origin, op) != 0) proposals_.add_alone(op);
 }
 
@@ -217,7 +215,7 @@ void MemoryQuota::tick() {
   poll_at_ = node_.now + kMemoryPollNs;
   read_own_limit();
   update_size();
-  if (!node_.serving() || node_.cluster_level < rsm::kLevelQuota) return;
+  if (!node_.serving()) return;
   for (const auto& [id, bytes] : replicated_.limits) {
     if (raft::find_member(node_.raft.membership(), id) == nullptr)
       proposals_.add(rsm::SetMemoryLimit{.member = id, .bytes = 0});
@@ -317,7 +315,7 @@ void MemoryQuota::update_budget() {
   node_.edit(Owner<MemoryQuota>()).local_share_bytes =
       replicated_.is_shared && own_limit_bytes_ != 0 ? 2 * share_of_memory(own_limit_bytes_)
                                                      : UINT64_MAX;
-  if (!node_.serving() || node_.cluster_level < rsm::kLevelKeyStore) return;
+  if (!node_.serving()) return;
   const bool has_proposed = proposed_budget_.first == node_.view.term;
   if (budget == (has_proposed ? proposed_budget_.second : replicated_.budget)) return;
   proposed_budget_ = {node_.view.term, budget};

@@ -10,7 +10,6 @@
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/address_space.hpp"
-#include "server/services/levels.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -27,8 +26,6 @@ constexpr uint64_t kLateServices = kOfLists - 1;
 // its interpreter or virtual machine. Those of a new cluster may still be starting.
 constexpr DurationNs kCreatePatienceNs = 4 * kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
-// A member that is reachable and ignores this many such questions runs the first release.
-constexpr uint32_t kSilentRoundsMax = 5;
 constexpr DurationNs kClientsWaitNs = 30 * kNsPerSecond;  // for a late member, under one leader
 // How long the initial services wait for the dry run of the decoupled ones. Without this limit, a
 // plugin that hangs would block all of them.
@@ -94,9 +91,8 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
 }
 
 std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
-                                                               const rsm::ServiceInfo& service,
-                                                               uint32_t level) {
-  if (level < rsm::kLevelCapabilities || !node.environment.capabilities_of) return std::nullopt;
+                                                               const rsm::ServiceInfo& service) {
+  if (!node.environment.capabilities_of) return std::nullopt;
   rsm::ServiceCapabilities declared = node.environment.capabilities_of(service.type);
   if (declared == service.capabilities.value_or(rsm::ServiceCapabilities())) return std::nullopt;
   return declared;
@@ -144,7 +140,7 @@ void Services::try_first() {
                   return initial().first_services.clear();  // they exist, or leadership was lost
                 const MemberOffers& members = offers.at(rsm::kLevelType);
                 address_space_ = offers.at(kAddressSpaceOffer);
-                const uint32_t level = first_level_ = raise_level(members);
+                raise_level(members);
                 first_silent_ = silent_members(members);
                 if (has_silent(members)) unfinished_.emplace();
                 ApplyTryServices job{kAutoServices, {}};
@@ -153,7 +149,7 @@ void Services::try_first() {
                   if (unfinished_ && version && *version < highest_of_any(offers.at(type)))
                     unfinished_->insert(type);
                   if (version)
-                    job.wanted.push_back(creation_of(name, type, *version, level));
+                    job.wanted.push_back(creation_of(name, type, *version));
                   else
                     not_made(name, version.status());
                 }
@@ -161,11 +157,10 @@ void Services::try_first() {
               });
 }
 
-// Requires: the cluster is new. Returns the level in force for the operations that follow.
-uint32_t Services::raise_level(const MemberOffers& members) {
-  const uint32_t level = std::max(node_.cluster_level, level_of_all(node_, members));
+// Requires: the cluster is new.
+void Services::raise_level(const MemberOffers& members) {
+  const uint32_t level = highest_of_all(members);
   if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
-  return level;
 }
 
 // While an initial member is silent, a new cluster stays at the lowest feature level, and would
@@ -180,17 +175,15 @@ bool Services::awaits_members(const rsm::CreateService& op, const MemberOffers& 
 
 // Whether a new service of this type is decoupled, so that its faults delay no other service
 // (replicas.hpp).
-bool Services::runs_apart(const std::string& type, uint32_t level) const {
-  return level >= rsm::kLevelServices && node_.environment.runs_apart &&
-         node_.environment.runs_apart(type);
+bool Services::runs_apart(const std::string& type) const {
+  return node_.environment.runs_apart && node_.environment.runs_apart(type);
 }
 
 // The trial clears `early_replies` unless the type requests them.
 rsm::CreateService Services::creation_of(const std::string& name, const std::string& type,
-                                         uint32_t version, uint32_t level) const {
-  rsm::CreateService op{name, type, version, runs_apart(type, level),
-                        level >= rsm::kLevelReplyModes};
-  op.capabilities = capabilities_to_record(node_, {{}, name, type}, level);
+                                         uint32_t version) const {
+  rsm::CreateService op{name, type, version, runs_apart(type), true};
+  op.capabilities = capabilities_to_record(node_, {{}, name, type});
   return op;
 }
 
@@ -201,7 +194,7 @@ Status Services::check_descriptors(const rsm::CreateService& op) const {
   uint64_t services = 1;
   for (const auto& [name, service] : node_.services)
     if (service.type == op.type || service.has(rsm::ServiceCapabilities::kEngine) ||
-        service.tables || runs_apart(service.type, node_.cluster_level))
+        service.tables || runs_apart(service.type))
       ++services;
   (void)creations_.has([&services](const Creation& c) {
     if (c.stage == Stage::proposed) ++services;
@@ -281,7 +274,7 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
   if (node_.services.contains(name))
     return clients_.answer(
         origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + name + "' already exists"}, {});
-  const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}, 1, exported});
+  const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}, exported});
   // The initial services are created only in a cluster without services, so no other service may be
   // created before them.
   if (token == 0 || node_.is_creating_services()) return;
@@ -308,15 +301,14 @@ Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType
   const std::string &name = creation->name, &type = creation->type;
   RCS_ASSIGN(version, version_for(name, type, offers.at(type)));
   creation->not_asked = who_was_not_asked(offers.at(type));
-  creation->level = node_.cluster_level;
   address_space_ = offers.at(kAddressSpaceOffer);
   if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
     const MemberOffers& members = offers.at(rsm::kLevelType);
-    creation->level = raise_level(members);
+    raise_level(members);
     creation->silent = silent_members(members);
     if (has_silent(members)) record_pending({});
   }
-  return creation_of(name, type, version, creation->level);
+  return creation_of(name, type, version);
 }
 
 void Services::turn() {
@@ -429,13 +421,12 @@ void Services::await_late_members() {
 
 void Services::late_members_reported(const OffersByType& offers) {
   const MemberOffers& members = offers.at(rsm::kLevelType);
-  late_.silent_rounds = has_unreachable(members) ? 0 : late_.silent_rounds + 1;
   let_clients_wait(!has_unreachable(members) || node_.now - node_.serving_since < kClientsWaitNs);
-  if (!node_.serving() || (has_silent(members) && late_.silent_rounds < kSilentRoundsMax)) {
+  if (!node_.serving() || has_silent(members)) {
     late_.is_asking = false;
     return;
   }
-  first_level_ = raise_level(members);
+  raise_level(members);
   address_space_ = offers.at(kAddressSpaceOffer);
   ApplyTryServices job{kLateServices, {}};
   for (const std::string& type : pending_->types) {
@@ -444,7 +435,7 @@ void Services::late_members_reported(const OffersByType& offers) {
     if (!exists && node_.services_changed) continue;  // it may have been dropped
     const Result<uint32_t> version = version_for(name, type, offers.at(type));
     if (version) {
-      job.wanted.push_back(creation_of(name, type, *version, first_level_));
+      job.wanted.push_back(creation_of(name, type, *version));
       late_.on_trial.insert(name);
     } else if (!exists) {
       not_made(name, version.status());
@@ -489,9 +480,9 @@ void Services::tried(ServicesTried&& done) {
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
   // A plugin that loads slowly was still unknown when plan() chose the mode.
-  if (status.is_ok() && !op.apart && !op.tables && runs_apart(op.type, creation->level))
-    return node_.out.apply.push_back(ApplyTryServices{
-        done.token, {creation_of(op.name, op.type, op.apply_version, creation->level)}});
+  if (status.is_ok() && !op.apart && !op.tables && runs_apart(op.type))
+    return node_.out.apply.push_back(
+        ApplyTryServices{done.token, {creation_of(op.name, op.type, op.apply_version)}});
   op.exported = creation->exported;
   if (op.exported) op.exported->head = std::max(op.exported->head, head_floor(node_, op.type));
   if (status.is_ok() && op.exported && !op.tables)

@@ -17,10 +17,9 @@ namespace raftcs::server {
 
 // Returns the service with this name, or an error that says why there is none.
 Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string& name);
-// The capabilities to log for a service at this feature level, unless it has them already.
+// The capabilities to log for a service, unless it has them already.
 std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
-                                                               const rsm::ServiceInfo& service,
-                                                               uint32_t level);
+                                                               const rsm::ServiceInfo& service);
 // Refuses `service skip`, which only a deterministic service needs.
 Status check_can_skip(const rsm::ServiceInfo& service);
 Status check_service_name(const std::string& name);  // validates the name for a new service
@@ -52,11 +51,11 @@ class Services {
  private:
   struct Creation;
   bool is_new_cluster() const;  // and below the highest level
-  uint32_t raise_level(const MemberOffers& members);
+  void raise_level(const MemberOffers& members);
   Result<rsm::CreateService> plan(Creation* creation, const OffersByType& offers);
-  rsm::CreateService creation_of(const std::string& name, const std::string& type, uint32_t version,
-                                 uint32_t level) const;
-  bool runs_apart(const std::string& type, uint32_t level) const;
+  rsm::CreateService creation_of(const std::string& name, const std::string& type,
+                                 uint32_t version) const;
+  bool runs_apart(const std::string& type) const;
   bool awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const;
   Status check_descriptors(const rsm::CreateService& op) const;
   Status check_mappable(const rsm::CreateService& op, const ServicesTried& done) const;
@@ -88,7 +87,6 @@ class Services {
     std::string name, type;
     Stage stage = Stage::early;
     std::string not_asked;  // members that may lack its plugin
-    uint32_t level = 1;     // in force when it is applied
     std::optional<rsm::ExportedService> exported{};
     MemberOffers silent{};  // the initial members that a new cluster still waits for
   };
@@ -99,16 +97,14 @@ class Services {
   std::map<std::string, std::string> starting_;
   MemberOffers address_space_;  // as the members reported it for the latest creation
   WaitingCalls<> lists_;        // of plugins
-  uint32_t first_level_ = 1;    // the feature level at which the initial services are created
-  MemberOffers first_silent_;   // the members that had not replied by then
+  MemberOffers first_silent_;   // those that had not replied when the initial services were planned
   // Set if an initial member or service had not started by then: the types to record with `held_`.
   std::optional<std::set<std::string>> unfinished_;
   std::optional<PendingBootstrap> pending_;  // as applied
   // This leader's attempt to finish it.
   struct Late {
     uint64_t attempt = 0;
-    bool is_asking = false;      // stays set once the members have reported
-    uint32_t silent_rounds = 0;  // in a row, with all members reachable
+    bool is_asking = false;  // stays set once the members have reported
     std::set<std::string> on_trial{};
     bool needs_members = true;  // false if this leader recorded it for slow services alone
   } late_;

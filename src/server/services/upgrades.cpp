@@ -88,7 +88,7 @@ void Upgrades::told(const Call& call) {
                   {RAFTCS_ERR_BAD_STATE, who + " stays at version " + std::to_string(now) +
                                              " until newer files are loaded: " + waiting},
                   now);
-  const auto capabilities = capabilities_to_record(node_, service->second, node_.cluster_level);
+  const auto capabilities = capabilities_to_record(node_, service->second);
   if (version == now && !capabilities) return answer(call, Status::ok(), now);
   if (const std::string lacking = who_lacks(offers, version); !lacking.empty())
     return answer(call,

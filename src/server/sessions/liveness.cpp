@@ -121,7 +121,7 @@ void Liveness::flush_touches(Mono now) {
     const bool news = !logged || s->last_logged < s->last_heard;
     if (news && logged && now - s->last_logged < s->timeout_ns() / kTouchesPerTimeout) return false;
     s->heard = false;
-    if (node_.cluster_level >= rsm::kLevelIdleReplies) release_collected(*s, &release);
+    release_collected(*s, &release);
     if (!news) return true;
     s->last_logged = now;
     touch.sessions.push_back(s->num);

@@ -68,8 +68,7 @@ void Revocation::admitted(Session& s, const rsm::ServiceInfo& service, Session::
   Session::Use& use = s.uses[service.num];
   use.has_written = use.has_written || how.has_written;
   use.has_vouched = use.has_vouched || how.has_vouched;
-  if (how.has_written && node_.cluster_level >= rsm::kLevelPermissions &&
-      std::exchange(use.noted_in, node_.view.term) != node_.view.term &&
+  if (how.has_written && std::exchange(use.noted_in, node_.view.term) != node_.view.term &&
       !s.writes_to.contains(service.num))
     proposals_.add(rsm::NoteWriter{.session = s.num, .service = service.num, .name = service.name});
 }

@@ -57,9 +57,8 @@ void CommandOrder::proposing(rsm::Command* command, bool is_doubtful) {
   if (place == 0) command->after = {};
   Group& group = order->groups.at(place);
   if (group.stage != Stage::evaluating || command->id != group.last) return;
-  const bool must_wait = is_doubtful || node_.cluster_level < rsm::kLevelPipelining;
-  group.stage = must_wait ? Stage::doubtful : Stage::proposed;
-  if (!must_wait && !order->held.empty()) releasable_.push_back(command->session);
+  group.stage = is_doubtful ? Stage::doubtful : Stage::proposed;
+  if (!is_doubtful && !order->held.empty()) releasable_.push_back(command->session);
 }
 
 std::set<ServiceNum> CommandOrder::release_followers() {
@@ -191,7 +190,7 @@ bool CommandOrder::pass_on(Order& order, Held& next) {
 bool CommandOrder::is_late(const Order& order, const Held& next,
                            const tables::Evaluator* evaluator) const {
   const Deadline deadline{next.request.since, next.request.deadline};
-  if (!deadline.is_set() || node_.cluster_level < rsm::kLevelPipelining) return false;
+  if (!deadline.is_set()) return false;
   // A deterministic service runs whatever is logged, so the wait there has to be forecast now.
   const bool has_budget = next.budget != nullptr && node_.options.queue_delay_ns > 0;
   const Mono start = node_.now + (has_budget ? next.budget->wait_ns() : 0);

@@ -111,11 +111,6 @@ class LoadStep {
       case ExportRecord::argument_order:
         return put_argument_order(in);
       case ExportRecord::hashed_key:
-        if (conditions_.cluster_level < rsm::kLevelKeyStore)
-          return {RAFTCS_ERR_BAD_STATE,
-                  "the export's idempotency keys need feature level 9. Run 'raftcs level raise', "
-                  "and repeat the import"};
-        [[fallthrough]];
       case ExportRecord::idempotency_key:
         return put_idempotency_key(in);
       case ExportRecord::session:
@@ -206,10 +201,6 @@ class LoadStep {
   }
 
   Status put_timer(In* in, bool has_call) {
-    if (has_call && conditions_.cluster_level < kLevelTasks)
-      return {RAFTCS_ERR_BAD_STATE,
-              "the export's tasks need feature level 9. Run 'raftcs level raise', and repeat the "
-              "import"};
     Task timer{.name = std::string(in->text())};
     const auto clock = static_cast<int32_t>((*in)->read_uint("", RAFTCS_TIMER_AT));
     if (timer.name.size() > kExportedNameBytesMax || !is_utf8(timer.name)) return invalid_export();

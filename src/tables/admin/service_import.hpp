@@ -26,7 +26,6 @@ struct LoadConditions {
   std::optional<bool> is_file_everywhere = true;
   Limits limits{};
   int64_t cluster_ms = 0;
-  uint32_t cluster_level = rsm::kLevelMax;
 };
 
 // The call is [load, id of the export, offset, bytes]. The reply is the next offset that is wanted,

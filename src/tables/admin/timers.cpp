@@ -113,14 +113,8 @@ bool is_timer_command(std::string_view verb) {
          verb == "cancel_calls";
 }
 
-CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call,
-                             uint32_t cluster_level) {
+CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call) {
   const std::string_view verb = tool_verb(tool_call);
-  if (verb == "pause_timers" && cluster_level < rsm::kLevelPausedTimers)
-    return tool_refusal(
-        {RAFTCS_ERR_UNSUPPORTED, "pausing timers needs cluster feature level " +
-                                     std::to_string(rsm::kLevelPausedTimers) +
-                                     ". Upgrade all members, and run 'raftcs level raise'"});
   In in(tool_arguments(tool_call));
   Overlay rows;
   rows.rebase(applied, 0);

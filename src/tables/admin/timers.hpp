@@ -28,7 +28,6 @@ Status list_timers(const store::Tree& tree, Clocks now, In* arguments, Out* out)
 // named timers that run the task once, and replies with their number.
 // `applied` must include every earlier transaction.
 bool is_timer_command(std::string_view verb);
-CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call,
-                             uint32_t cluster_level);
+CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call);
 
 }  // namespace raftcs::tables

@@ -92,7 +92,6 @@ Result<CallResult> drop_result(const store::Tree& applied, const DropRequest& re
     return Status(RAFTCS_ERR_INVALID_ARGUMENT, "there is no such table; see 'raftcs table list'");
   RCS_TRY(mark_dropped(&*table, code, request));
   RCS_ASSIGN(after, write_schema(tables, before, conditions.limits.transaction_bytes));
-  RCS_TRY(check_schema_level(before, after, conditions.cluster_level));
   RCS_TRY(tables::bind(after, &code).status());  // a drop must not stop the service
   std::string reply;
   Out(&reply).natural(stored_row_count(applied, *table));

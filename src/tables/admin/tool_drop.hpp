@@ -14,7 +14,6 @@ namespace raftcs::tables {
 struct DropConditions {
   const Definition* code = nullptr;  // the active code, if this member has it
   Limits limits{};
-  uint32_t cluster_level = rsm::kLevelMax;
 };
 
 // The call is [drop, table, path of a field or nil, is a dry run], and the reply is the number of

@@ -157,15 +157,10 @@ void write_feed_description(const std::optional<store::Feed>& feed, uint64_t hea
 }  // namespace
 
 CallResult run_feed_command(const store::Version& applied, std::string_view tool_call,
-                            uint64_t entropy, uint32_t cluster_level) {
+                            uint64_t entropy) {
   In in(tool_arguments(tool_call));
   const uint64_t keep_bytes = in->read_uint("", UINT64_MAX);
   if (in.failed() || !in->at_end()) return tool_refusal(malformed_tool_call());
-  if (cluster_level < rsm::kLevelFeeds)
-    return tool_refusal(
-        {RAFTCS_ERR_UNSUPPORTED, "a change feed needs cluster feature level " +
-                                     std::to_string(rsm::kLevelFeeds) +
-                                     ". Upgrade all members, and run 'raftcs level raise'"});
   if (keep_bytes != 0 &&
       (keep_bytes < store::kFeedKeepBytesMin || keep_bytes > store::kFeedKeepBytesMax))
     return tool_refusal({RAFTCS_ERR_INVALID_ARGUMENT,

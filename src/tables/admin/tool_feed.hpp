@@ -10,7 +10,7 @@ namespace raftcs::tables {
 
 // The command `feed, bytes`. A size of 0 turns the feed off. `entropy` goes into a new feed's id.
 CallResult run_feed_command(const store::Version& applied, std::string_view tool_call,
-                            uint64_t entropy, uint32_t cluster_level);
+                            uint64_t entropy);
 // Adds the writes that begin an empty feed after the next transaction, unless the feed is off.
 void restart_feed(const store::Version& applied, uint64_t entropy, Bytes* writes);
 // Do these writes give the name of a table or field to other stored data? A reader's rows are then

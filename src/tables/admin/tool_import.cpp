@@ -161,8 +161,7 @@ CallResult identify_rows(const store::Tree& applied, In* rows, const Limits& lim
   return {.reply = Bytes::adopt(writer.identities())};
 }
 
-CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
-                       uint32_t cluster_level) {
+CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now) {
   In in(tool_arguments(tool_call));
   const bool is_jump = in->take_nil();
   const uint64_t number =
@@ -176,11 +175,6 @@ CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
                          "leader's clock is not set. Set the clock, or give --advance-index with "
                          "the number that the export printed"});
   if (number <= head) return tool_count(0);
-  if (cluster_level < rsm::kLevelHeadFloor)
-    return tool_refusal(
-        {RAFTCS_ERR_UNSUPPORTED, "advancing ctx.index needs cluster feature level " +
-                                     std::to_string(rsm::kLevelHeadFloor) +
-                                     ". Upgrade all members, and run 'raftcs level raise'"});
   // A restore continues at the microseconds since 1970, which must exceed every number in use.
   if (number > store::kHeadFloorMax || static_cast<int64_t>(number / 1000) > now.wall_ms)
     return tool_refusal({RAFTCS_ERR_INVALID_ARGUMENT,

@@ -23,7 +23,6 @@ CallResult identify_rows(const store::Tree& applied, In* rows, const Limits& lim
 
 // The call is [advance, number, is a dry run]. Every later transaction gets a higher number.
 // The number nil stands for the microseconds since 1970, to which a restore jumps.
-CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
-                       uint32_t cluster_level);
+CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now);
 
 }  // namespace raftcs::tables

@@ -36,24 +36,20 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   const bool is_part_of_import = verb == "load" || verb == "pause_timers" || verb == "feed";
   if (import_.stage == store::ImportStage::loading && !is_part_of_import)
     return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
-  if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
+  if (is_timer_command(verb)) return run_timer_command(tree, call);
   if (is_index_command(verb)) return run_index_command(tree, call);
-  if (verb == "advance")
-    return run_advance(tables_->head, call, conditions.clocks, conditions.cluster_level);
+  if (verb == "advance") return run_advance(tables_->head, call, conditions.clocks);
   if (is_repair_command(verb)) return repair_result(call);
   if (verb == "feed") {
-    CallResult result =
-        run_feed_command(*tables_, call, feed_entropy(conditions), conditions.cluster_level);
+    CallResult result = run_feed_command(*tables_, call, feed_entropy(conditions));
     if (quota_.admits(result)) return result;
     return tool_refusal({RAFTCS_ERR_RESOURCE_LIMIT,
                          "the change feed was not changed: the memory quota of the tables has no "
                          "room for this size. Choose a smaller one, or see 'raftcs table quota'"});
   }
   if (verb == "drop") {
-    CallResult result = run_drop(tree, call,
-                                 {.code = code_ != nullptr ? &code_->definition : nullptr,
-                                  .limits = limits_,
-                                  .cluster_level = conditions.cluster_level});
+    CallResult result = run_drop(
+        tree, call, {.code = code_ != nullptr ? &code_->definition : nullptr, .limits = limits_});
     if (!result.writes.empty()) restart_feed(*tables_, feed_entropy(conditions), &result.writes);
     return result;
   }
@@ -61,8 +57,7 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
                                .deployed_digests = conditions.deployed_digests,
                                .is_file_everywhere = conditions.is_file_everywhere,
                                .limits = limits_,
-                               .cluster_ms = conditions.clocks.cluster_ms,
-                               .cluster_level = conditions.cluster_level};
+                               .cluster_ms = conditions.clocks.cluster_ms};
   CallResult result =
       verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
   result.growth_bytes = growth_bytes_of(result.writes, tree);

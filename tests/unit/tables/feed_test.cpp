@@ -35,7 +35,7 @@ struct Fed : test::Rig {
   }
   uint64_t keep(uint64_t bytes) {
     const std::string call = tool("[feed," + std::to_string(bytes) + "]");
-    const CallResult result = run_feed_command(*store->pin(), call, 1, rsm::kLevelMax);
+    const CallResult result = run_feed_command(*store->pin(), call, 1);
     EXPECT_EQ(result.app_code, 0);
     commit(result.writes);
     return result.growth_bytes;
@@ -189,8 +189,6 @@ TEST(Feed, ItsSizeIsChargedUntilItsRecordsAreFreed) {
   EXPECT_EQ(store::charged_bytes(*fed.store->pin()), charged - 8192);
   fed.keep(8192);
   EXPECT_EQ(fed.read(position).refusal, RAFTCS_ERR_EVICTED);
-  EXPECT_EQ(run_feed_command(*fed.store->pin(), tool("[feed,8192]"), 1, 9).app_code,
-            -RAFTCS_ERR_UNSUPPORTED);
 }
 
 TEST(Feed, ADropBeginsAnotherFeedThatItsSweepDoesNotFill) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Services are dropped and renamed while others are used; the level that this needs is shown."""
+"""Services are dropped and renamed while others are used; the feature level is shown."""
 import json
 import os
 import shutil

@@ -165,7 +165,7 @@ void Services::raise_level(const MemberOffers& members) {
 
 // While an initial member is silent, a new cluster stays at the lowest feature level, and would
 // give a service its lowest behaviour version. Tables need the rules of the highest level from
-// their first command, and an old behaviour of SQL can delete rows. A witness has no plugins.
+// their first command, and an old behaviour can lose data. A witness has no plugins.
 bool Services::awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const {
   return std::ranges::any_of(silent, [&](const MemberOffer& each) {
     const raft::Member* member = raft::find_member(node_.raft.membership(), each.id);

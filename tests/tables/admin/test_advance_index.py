@@ -96,18 +96,12 @@ class AdvanceIndex(unittest.TestCase):
             self.assertGreater(service.write('a'), 10**15)
         cluster.await_log('asked for table_advance_index')
 
-    def test_it_needs_feature_level_9(self) -> None:
+    def test_it_works_on_data_from_below_feature_level_9(self) -> None:
         cluster = self.restored('imported/level-8.tar.xz')
         service = cluster.connect().service('first')
         number = service.write('a') + 1000
-        load = 'table', 'import', 'first', 'notes', '--advance-index', number
-        for words in load, (*load, '--dry-run'), load[:4]:
-            done = cluster.cli(*words, stdin=ROW)
-            self.assertEqual(done.returncode, 1)
-            self.assertRegex(done.stderr, 'level 9.*raftcs level raise.*Nothing was imported')
         self.assertEqual(service.sizes(), [5, 1])
-        cluster.must('level', 'raise', '--yes')
-        cluster.must(*load, stdin=ROW)
+        cluster.must('table', 'import', 'first', 'notes', '--advance-index', number, stdin=ROW)
         self.assertGreater(service.write('a'), number)
 
     def test_the_first_format_is_read(self) -> None:

@@ -243,7 +243,7 @@ class OneNode(unittest.TestCase):
         runs = agenda.times('beat')
         self.assertGreater(min(third - first for first, third in zip(runs, runs[2:])), BEAT_MS)
 
-    def test_tasks_need_feature_level_9(self) -> None:
+    def test_tasks_run_on_data_from_below_feature_level_9(self) -> None:
         cluster = self.cluster
         cluster.unpack('imported/level-8.tar.xz')
         cluster.install(1, 'agenda.run', program(BASE.replace('@raftcs.task', '')))
@@ -253,15 +253,11 @@ class OneNode(unittest.TestCase):
         agenda = cluster.connect().service('plans')
         agenda.set_mode('')
         cluster.install(1, 'agenda.run', program(BASE + HOURLY))
-        cluster.await_fault('deployment_refused', 'plans')
-        self.assertRegex(str(cluster.fault(1, 'plans')), 'level 9.*raftcs level raise')
-        agenda.set_mode('the old code serves')
-        self.assertEqual(cluster.timers('plans'), {})
-        advice = 'the feature level is 8, and every member supports 12'
+        await_runs(agenda, 'hourly')
+        advice = 'the feature level is 11, and every member supports 12'
         self.assertIn(advice, cluster.cli('status').stderr)
         self.assertIn(advice, cluster.cli('explain').stdout)
         cluster.must('level', 'raise', '--yes')
-        await_runs(agenda, 'hourly')
         self.assertNotIn('feature level', cluster.cli('status').stderr)
 
     def test_the_first_format_is_read(self) -> None:

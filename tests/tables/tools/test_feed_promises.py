@@ -229,13 +229,11 @@ class OneNode(Store):
 
 
 class Level(Case):
-    def test_the_feed_needs_level_10(self):
+    def test_data_from_below_level_10_can_get_a_feed(self):
         with tarfile.open(ROOT / 'tests/released/tables/level-9.tar.xz') as tar:
             tar.extractall(self.cluster.folder)
         self.cluster.found()
         enable = ('table', 'feed', 'stock', '--keep', '4KiB')
-        self.refused(1, 'needs cluster feature level 10', *enable)
-        self.cluster.must('level', 'raise', '--yes')
         self.assertIn('feed: on', self.cluster.must(*enable).stdout)
 
 

@@ -141,6 +141,7 @@ TEST(Replicas, RepliesProducedWhileTheLeaderLackedAPluginAreProposedLater) {
   part.lead();
   part.edit().view.term = part.node.raft.term();
   part.edit().view.leader_ready = true;
+  part.edit<server::Levels>().cluster_level = rsm::kLevelFloor;
   server::Admission admission{{}};
   server::Proposals proposals(part.node, admission);
   server::Replicas aparts(part.node, proposals);

@@ -270,9 +270,11 @@ TEST_F(LevelFloorTest, ABootstrapWithASilentMemberCreatesNoDecoupledServiceAndSt
     request.channel = 1;
     request.id = request.lowest_pending = RequestId(id);
     request.service = wire::join_name("fragile", 0, "order-1");
+    client.clear();
     client.send(request);
     c().run(100 * kMs);
-    return client.last<wire::Response>().value().status;
+    if (client.last<wire::Response>()) return raftcs_status_t{RAFTCS_OK};
+    return client.last<wire::RequestError>().value().status;
   };
   EXPECT_EQ(level(lead), rsm::kLevelFloor);
   EXPECT_FALSE(has_service(lead, Decoupled::kType.id));

@@ -27,10 +27,8 @@ class ChunkWindow {
   uint64_t end() const { return sent_.empty() ? begin_ : sent_.back().end; }
   size_t count() const { return sent_.size(); }
 
-  // The size of the next chunk, or 0 if the window is full. `is_alone`: no other chunk will be in
-  // flight with it.
-  uint64_t room_bytes(bool is_alone = false) const {
-    if (is_alone) return std::min(lone_bytes_, chunk_bytes_max_);
+  // The size of the next chunk, or 0 if the window is full.
+  uint64_t room_bytes() const {
     const uint64_t room = bytes_ - std::min(bytes_, end() - begin_);
     if (count() == kChunksMax || room < std::min(chunk_bytes_max_, bytes_ / 8)) return 0;
     return std::min({room, chunk_bytes_max_, std::max(kSmallestPartBytes, bytes_ / 4)});
@@ -60,7 +58,6 @@ class ChunkWindow {
   uint64_t smallest_bytes() const { return std::min(kSmallestPartBytes, chunk_bytes_max_); }
 
   void resize(const Sent& chunk, DurationNs took_ns, DurationNs election_ns) {
-    lone_bytes_ = next_part_bytes(chunk.flight_bytes, took_ns, 0, election_ns);
     // The smallest window measures the link again, because the route may have become longer.
     if (chunk.flight_bytes <= smallest_bytes() || took_ns < shortest_ns_) shortest_ns_ = took_ns;
     const DurationNs goal_ns = shortest_ns_ + std::max(election_ns / 4, shortest_ns_ / 2);
@@ -72,7 +69,6 @@ class ChunkWindow {
   }
 
   uint64_t begin_ = 0, chunk_bytes_max_ = 0, bytes_ = 0;
-  uint64_t lone_bytes_ = kSmallestPartBytes;
   DurationNs shortest_ns_ = INT64_MAX;
   std::vector<Sent> sent_;
 };

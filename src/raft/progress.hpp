@@ -68,7 +68,6 @@ struct SnapshotSend {
   std::optional<uint64_t> retry_end;  // of the bytes that were sent again since the last progress
   Mono retry_at;            // ask again then if nothing came back
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
-  uint32_t losses = 0;      // how often the peer has missed one of several chunks in flight
   uint64_t stage = 0;       // the highest one given to Node::snapshot_stage_reached()
   Mono begun_at{};
 };

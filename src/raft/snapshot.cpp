@@ -24,9 +24,6 @@ namespace raftcs::raft {
 namespace {
 constexpr uint32_t kChunkTriesMax = 20;  // an election timeout each
 constexpr uint64_t kRetryChunkBytes = 4 << 10;
-// Up to release 0.7, a receiver drops the chunks that arrive while it writes. Each loss costs an
-// election timeout, so after this many the transfer continues with one chunk at a time.
-constexpr uint32_t kChunkLossesMax = 2;
 
 void queue_chunk(SnapshotReceive* receiving, NodeId from, SnapshotChunk&& chunk) {
   const uint64_t end = chunk.offset + chunk.data.size();
@@ -132,11 +129,9 @@ void Node::Impl::ask_for_chunk(Progress& peer, uint64_t offset, uint64_t bytes) 
 
 void Node::Impl::fill_chunk_window(Progress& peer) {
   const SnapshotSend& s = peer.snapshot;
-  const bool is_alone = s.losses >= kChunkLossesMax;
-  const bool may_add = s.window.end() < s.meta.size && !is_alone && !s.retry_end;
+  const bool may_add = s.window.end() < s.meta.size && !s.retry_end;
   if (s.reading || (s.window.count() > 0 && !may_add)) return;
-  if (const uint64_t bytes = s.window.room_bytes(is_alone))
-    ask_for_chunk(peer, s.window.end(), bytes);
+  if (const uint64_t bytes = s.window.room_bytes()) ask_for_chunk(peer, s.window.end(), bytes);
 }
 
 void Node::Impl::retry_snapshot(Progress& peer) {
@@ -220,7 +215,6 @@ void Node::Impl::on_chunk_response(const Message& message, const SnapshotChunkRe
   if (offset == s.window.begin()) return;
   // If the peer has needed the retry, it has also refused the chunks after the missing one.
   const bool is_loss = has_several && s.retry_end == offset;
-  if (is_loss) ++s.losses;
   if (is_loss || !s.window.acknowledge(offset, now_, options_.election_timeout_ns))
     s.window = ChunkWindow(offset, options_.snapshot_chunk_bytes);
   s.retry_end.reset();

@@ -106,7 +106,6 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
   h->add(p.snapshot.reading.value_or(UINT64_MAX));
   h->add(p.snapshot.unanswered);
   h->add(p.snapshot.stage);
-  h->add(p.snapshot.losses);
   h->add(std::min(p.snapshot.window.room_bytes(), p.snapshot.meta.size));
   if (p.snapshot.window.count() > 1) h->add(p.snapshot.retry_end.value_or(0));
   h->add(left(n.now_, p.snapshot.retry_at));

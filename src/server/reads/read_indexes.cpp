@@ -1,15 +1,13 @@
 // read_indexes.cpp: see read_indexes.hpp.
 //
 // Queries in one event-loop iteration share a request. The leader treats it like a local query:
-// after its first commit, and confirmed by a majority (RD-01, RD-02). Older releases drop the
-// request, so support is probed once per term; without it, clients are redirected to the leader.
+// after its first commit, and confirmed by a majority (RD-01, RD-02).
 #include "server/reads/read_indexes.hpp"
 
 #include <utility>
 
 #include "base/mutant.hpp"
 #include "raft/membership.hpp"
-#include "rsm/ops.hpp"
 
 namespace raftcs::server {
 
@@ -76,49 +74,21 @@ void ReadIndexes::turn(Mono now) {
   reads_.freshness.applied(node_.applied);
   reads_.tickets.applied(node_.applied);
   if (questions.empty()) return keep_fresh(now);
-  if (now >= ask_leader_at_) leader_changed(now);
   reads_.answer_here(questions.take_applied(node_.applied));
-  if (leader_ == Leader::does_not || !node_.may_read_as_follower())
-    return reads_.refuse_here(questions.take_all());
+  if (!node_.may_read_as_follower()) return reads_.refuse_here(questions.take_all());
   reads_.refuse_here(questions.take_late(now));
-  if (leader_ == Leader::unknown) probe_leader_support(now);
-  if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
   if (const auto number = questions.ask(now, reads_.freshness.clock(now)))
     send(node_.view.leader, {false, *number, {}, false, questions.needs_no_time()});
 }
 
 // Requests a read index periodically, so that a query with `max_age` needs no request of its own
 // and can be answered while the leader is down. Heartbeats trigger the iterations that call this.
-// From kLevelWitness on, every leader supports the request.
 void ReadIndexes::keep_fresh(Mono now) {
-  if (now < refresh_at_) return;
-  const bool is_known = leader_ == Leader::answers || node_.cluster_level >= rsm::kLevelWitness;
-  if (!is_known || node_.identity.witness || !node_.may_read_as_follower()) return;
+  if (now < refresh_at_ || node_.identity.witness || !node_.may_read_as_follower()) return;
   refresh_at_ = now + kRefreshElectionTimeouts * node_.options.election_timeout_ns;
   reads_.begin_questions();
   const Mono clock = reads_.freshness.clock(now);
   send(node_.view.leader, {false, reads_.questions.ask_anyway(clock), {}, true});
-}
-
-// A leader that does not reply runs a very old release, or is temporarily unreachable.
-void ReadIndexes::probe_leader_support(Mono now) {
-  leader_ = Leader::asked;
-  ask_leader_at_ = now + kAskSilentAgainNs;
-  offers_.ask_one(node_.view.leader, wire::kReadsOffer, node_.options.election_timeout_ns,
-                  [this, term = node_.view.term](const MemberOffers& offers, Mono at) {
-                    if (term != node_.view.term || leader_ != Leader::asked) return;
-                    const bool has_told = !offers.empty() && offers.front().told;
-                    const bool answers = has_told && offers.front().has_type();
-                    leader_ = answers ? Leader::answers : Leader::does_not;
-                    if (has_told) ask_leader_at_ = Mono::never();
-                    reads_.questions.ask_again_at(at);
-                  });
-}
-
-void ReadIndexes::leader_changed(Mono now) {
-  leader_ = Leader::unknown;
-  ask_leader_at_ = Mono::never();
-  reads_.questions.ask_again_at(now);
 }
 
 }  // namespace raftcs::server

@@ -5,22 +5,20 @@
 #include <map>
 
 #include "server/reads/read_rounds.hpp"
-#include "server/services/offers.hpp"
 #include "wire/reads_codec.hpp"
 
 namespace raftcs::server {
 
 class ReadIndexes {
  public:
-  ReadIndexes(NodeState& node, ReadRounds& reads, Offers& offers)
-      : node_(node), reads_(reads), offers_(offers) {}
+  ReadIndexes(NodeState& node, ReadRounds& reads) : node_(node), reads_(reads) {}
 
   // Requires: the caller has checked that the sender's frames are accepted.
   void take(const wire::PeerEnvelope& envelope, const wire::PeerRead& read);
 
   // As a follower: requests read indexes for the queries that wait on this member.
   void turn(Mono now);
-  void leader_changed(Mono now);
+  void leader_changed(Mono now) { reads_.questions.ask_again_at(now); }
   Mono next() const {
     const Mono held_until = held_.members.empty() ? Mono::never() : held_.wait.until;
     return std::min(reads_.questions.next(), held_until);
@@ -48,19 +46,13 @@ class ReadIndexes {
     TimeWait wait;
     bool has_queries = false;  // otherwise the members only refresh their state's age
   };
-  enum class Leader : uint8_t { unknown, asked, answers, does_not };
-  static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
   static constexpr int kRefreshElectionTimeouts = 2;
   void answer_held();
   void keep_fresh(Mono now);
-  void probe_leader_support(Mono now);
   void send(NodeId to, const wire::PeerRead& read);
 
   NodeState& node_;
   ReadRounds& reads_;
-  Offers& offers_;
-  Leader leader_ = Leader::unknown;     // whether this term's leader serves read indexes
-  Mono ask_leader_at_ = Mono::never();  // when to ask a silent leader again
   Mono refresh_at_;
   Questions asked_;  // for the next round
   bool may_wait_ = true, wants_time_ = false;

@@ -15,9 +15,9 @@
 namespace raftcs::server {
 
 struct Reads {
-  Reads(NodeState& node, Sessions& sessions, Offers& offers, const TableServices& tables)
+  Reads(NodeState& node, Sessions& sessions, const TableServices& tables)
       : rounds(node, sessions.table, sessions.replies),
-        indexes(node, rounds, offers),
+        indexes(node, rounds),
         clock(node, sessions.proposals),
         tables_(tables) {}
 

@@ -6,7 +6,7 @@
 // halt followers.
 //
 // A poll is an offers frame whose type is "library SERVICE VERSION TYPE". The answer has the
-// plugin's version and a VoteKind in `min`. Earlier releases answer that they lack this type.
+// plugin's version and a VoteKind in `min`.
 #include "server/services/leaders_plugins.hpp"
 
 #include <algorithm>
@@ -19,7 +19,7 @@ namespace {
 
 constexpr DurationNs kAskLeaderAgainNs = kNsPerSecond;
 constexpr char kLibraryQuestion[] = "library";
-enum VoteKind : uint32_t { kVoteUnsupported, kVoteInstalled, kVoteWritten };
+enum VoteKind : uint32_t { kVoteInstalled = 1, kVoteWritten = 2 };
 
 bool has_commands(const ServiceReplica* replica) {
   return replica && (replica->backlog().last_command() || replica->checkpoints().latest().at);
@@ -112,18 +112,13 @@ void LeadersPlugins::begin_polls(const std::string& type, const plugin::Edition&
 
 void LeadersPlugins::ask_voter(NodeId voter, const rsm::ServiceInfo& service,
                                const std::string& question) {
-  const bool is_poll = question != service.type;
-  const auto answered = [this, voter, service, is_poll, round = round_](const MemberOffers& offers,
-                                                                        Mono at) {
+  const auto answered = [this, service, round = round_](const MemberOffers& offers, Mono at) {
     const auto comparison = comparisons_.find(service.type);
     if (round != round_ || comparison == comparisons_.end()) return;
     const MemberOffer offer = offers.empty() ? MemberOffer() : offers.front();
-    // An earlier release names its plugin only while that runs all its services.
-    if (is_poll && offer.told && offer.min == kVoteUnsupported)
-      return ask_voter(voter, service, service.type);
     Poll& poll = comparison->second.polls.at(service.num);
     if (offer.told) {
-      poll.votes.push_back({{offer.plugin, offer.max}, !is_poll || offer.min == kVoteWritten});
+      poll.votes.push_back({{offer.plugin, offer.max}, offer.min == kVoteWritten});
     } else if (needs_more_votes(poll)) {
       again_at_ = at;
       return;

@@ -33,7 +33,6 @@ class SnapshotLink : public Catalogue {
   }
 
   DurationNs write_ns_ = kNsPerMs;
-  bool drops_while_writing_ = false;  // as release 0.7 does
   int lost_chunk_ = 0;
   DurationNs longest_queue_ns_ = 0;  // that a heartbeat or a command would wait for the link
   uint64_t sent_bytes_ = 0, most_unwritten_bytes_ = 0;
@@ -68,7 +67,6 @@ class SnapshotLink : public Catalogue {
       take_effects(receiver);
     }
     for (; !chunks_.empty() && chunks_.front().first <= now_; chunks_.pop_front()) {
-      if (drops_while_writing_ && written_at_ != Mono::never()) continue;
       receiver.receive(std::move(chunks_.front().second), now_);
       take_effects(receiver);
     }
@@ -130,13 +128,6 @@ TEST_F(SnapshotLink, ASlowDiskLosesNoChunk) {
 TEST_F(SnapshotLink, RegainsItsSpeedAfterALostChunk) {
   lost_chunk_ = 50;
   EXPECT_EQ(transfer(50, 100, 80), 67);
-}
-
-TEST_F(SnapshotLink, AnEarlierReleaseGetsOneChunkAtATime) {  // kChunkLossesMax
-  drops_while_writing_ = true;
-  write_ns_ = 3 * kNsPerMs;
-  EXPECT_EQ(transfer(20, 1000, 80), 102);  // there are 77 chunks
-  EXPECT_LT(sent_bytes_, 20'500'000U);
 }
 
 }  // namespace

@@ -223,7 +223,6 @@ TEST_F(MemberReads, AFollowerHurriesItsApplyThreadOnlyWhileAQueryWaits) {
 
 // These members have not received a query before.
 TEST_F(MemberReads, AnIsolatedMemberKnowsTheAgeOfItsState) {  // kRefreshElectionTimeouts
-  ASSERT_TRUE(cluster_.admin(leader_, "level_raise").status.is_ok());
   const Index written = write();
   const DurationNs timeout_ns = cluster_.options(other_).election_timeout_ns;
   cluster_.run(20 * timeout_ns);

@@ -423,8 +423,8 @@ typedef struct raftcs_sm_type {
      * means "nothing was done, send it again". It does not use up the command's idempotency key.
      *
      * This, RAFTCS_SM_OWN_SESSIONS, RAFTCS_SM_STATUS_QUERY and an engine in the plugin's version
-     * are the capabilities of a type. From feature level 7 on, the log records them when a service
-     * is created or upgraded. */
+     * are the capabilities of a type. The log records them when a service is created or
+     * upgraded. */
     int32_t retry_code;
     uint32_t retry_prefix_len; /* at most 64 */
     const void *retry_prefix;

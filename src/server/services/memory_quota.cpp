@@ -138,7 +138,7 @@ void MemoryQuota::watch_reply_cache() {
                            quota_size_text(limit_bytes) +
                            ", so some sessions run only one command at a time. Return large "
                            "results from queries. Idle clients release their replies from release "
-                           "0.8 and feature level 10 on; close or upgrade older ones");
+                           "0.8 on; close or upgrade older ones");
   node_.set_warning(Trouble::reply_cache, is_full ? warning : Status(),
                     "the reply cache has room again");
 }

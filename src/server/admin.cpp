@@ -119,20 +119,12 @@ json unconnected_json(const NodeState& node) {
   return all;
 }
 
-// Other changes of members need no feature level, and may replace the member that delays it.
-bool adds_witness(const json& args) {
-  const auto changes = args.find("changes");
-  return changes != args.end() && std::any_of(changes->begin(), changes->end(), [](auto& change) {
-           return flag_arg(change, "witness");
-         });
-}
-
 }  // namespace
 
 void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
                        const std::string& args_json, Mono now) {
-  // `cluster`: the leader, once a new cluster has its feature level and its first services. A verb
-  // that names a service gets BUSY meanwhile instead.
+  // `cluster`: the leader, once a new cluster has its first services. A verb that names a service
+  // gets BUSY meanwhile instead.
   enum class Needs { nothing, data, leader, cluster };
   struct Verb {
     const char* name;
@@ -315,19 +307,15 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
   if (!only_looks && verb->told)
     origin.audit = clients_.audit.begin(asker.local ? "this process" : node_.access.name_of(key),
                                         name, text_of(args));
-  if (!is_bootstrapping() || (verb->needs != Needs::cluster && !adds_witness(args)))
+  if (!node_.is_creating_services() || verb->needs != Needs::cluster)
     return verb->run(*this, origin, args, now);
   early_admin_calls_.add(origin, [this, verb, args](const AdminOrigin& from, Mono at) {
     verb->run(*this, from, args, at);
   });
 }
 
-bool Node::Impl::is_bootstrapping() const {
-  return services_.levels.is_choosing() || node_.is_creating_services();
-}
-
 void Node::Impl::run_early_admin_calls(Mono now) {
-  if (early_admin_calls_.empty() || !node_.serving() || is_bootstrapping()) return;
+  if (early_admin_calls_.empty() || !node_.serving() || node_.is_creating_services()) return;
   for (const auto& [origin, run] : early_admin_calls_.take_all()) run(origin, now);
 }
 

@@ -30,6 +30,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (checkpoints_.may_stop() && !node_.stopping) leadership_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
+    services_.levels.floor.turn();
     run_early_admin_calls(now);
     sessions_.replies.report_in_doubt();
     services_.replicas.turn();

@@ -32,7 +32,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
       log_retention_(node_, image),
-      reads_(node_, sessions_, services_.offers, services_.table_services),
+      reads_(node_, sessions_, services_.table_services),
       gateway_(node_, clients_, sessions_, reads_.rounds, services_.table_services,
                last_entry(image),
                [this](const AdminOrigin& origin, const std::string& verb, const std::string& args,
@@ -48,13 +48,15 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     services_.replicas.condemn(service, at);
     leadership_.priority.look(node_.now);
   };
+  services_.levels.floor.on_fitness_change = [this] {
+    members_.eligibility.update();
+    leadership_.transfer.look_again(node_.now);
+  };
   members_.changes.ask_level = [this](NodeId member, DurationNs patience,
                                       std::function<void(uint32_t)> done) {
     services_.offers.ask_one(member, rsm::kLevelType, patience,
                              [done = std::move(done)](const MemberOffers& offers, Mono) {
-                               // A release that predates feature levels answers with 0.
-                               done(has_any_replied(offers) ? std::max(1u, highest_of_any(offers))
-                                                            : 0);
+                               done(highest_of_any(offers));
                              });
   };
   members_.changes.check_memory = [this](NodeId member, DurationNs patience,

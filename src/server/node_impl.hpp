@@ -92,7 +92,6 @@ struct Node::Impl {
   // admin.cpp
   void admin(const AdminOrigin& origin, const std::string& verb, const std::string& args_json,
              Mono now);
-  bool is_bootstrapping() const;
   void run_early_admin_calls(Mono now);
   std::string status_json() const;
 

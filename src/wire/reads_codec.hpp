@@ -1,8 +1,8 @@
 // reads_codec.hpp: frames by which a member asks the leader for a read index.
 //
 // A frame of its own, of type kPeerReadsType: the envelope of all peer frames (codec.hpp), then
-// [answers, number, index]. A node that does not know this frame drops it, so only a leader that
-// offers kReadsOffer (offers_codec.hpp) is asked.
+// [answers, number, index]. A member of release 0.9 asks only a leader that offers kReadsOffer
+// (offers_codec.hpp).
 #pragma once
 
 #include "wire/codec.hpp"

@@ -52,9 +52,9 @@ void Cluster::final_checks() {
         fail("a client still waits for something");
   if (!p_.hostile && model_.kinds().contains("an id came with another payload"))
     fail("a client used a request id twice");
-  if (model_.promises_order() && !p_.takeovers) check_program_order();
+  if (!p_.takeovers) check_program_order();
   for (const Uuid& session : model_.reordered())  // X11
-    if (model_.promises_order() && !p_.hostile && !resumed_in_part_.contains(session))
+    if (!p_.hostile && !resumed_in_part_.contains(session))
       fail("a command ran after one of its session with a higher request id");
   if (!agree(ledger->ops, model_.ledger())) fail("the ledger is not what the log says");
   check_order(*ledger);

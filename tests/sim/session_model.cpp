@@ -75,7 +75,6 @@ std::string SessionModel::apply(const raft::Entry& entry, const rsm::ApplyOutput
   now_ = entry.time;
   term_ = entry.term;
   std::erase_if(names_, [this](const auto& named) { return named.second.until <= now_; });
-  while (!name_places_.empty() && name_places_.front() <= now_) name_places_.pop_front();
   expected_.emplace_back();
   if (entry.type == raft::EntryType::ops) {
     rsm::OpsReader reader(entry.payload);
@@ -164,8 +163,7 @@ void SessionModel::on(const rsm::TakeOver& op) {
   if (s == nullptr) return;
   if (generation_of(op.holder) > generation_of(s->info.holder)) {
     s->info.holder = op.holder;
-    if (level_ >= rsm::kLevelOrder) s->overtaken_below = s->info.highest_request.value;
-    s->resumed_after = s->info.highest_request;
+    s->overtaken_below = s->info.highest_request.value;
     heard(*s);
     ++kinds_["a new holder took a session"];
   } else {
@@ -352,14 +350,10 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
   } else if (asked->apart) {
     give_to_spare(*asked, op, &reply);
   } else if (done != nullptr && done->result == rsm::Transaction::Result::not_run) {
-    if (op.name != nullptr) name_places_.push_back(now_);
-    if (level_ >= rsm::kLevelOrder) return refuse_for_now(s, op.id);
-    reply.kind = kNoReplyYet;
-    return reply;
+    return refuse_for_now(s, op.id);
   } else {
     if (!ran_.insert({op.session.value, op.id.value}).second) broken_ = "an id ran twice";  // X1
-    if (level_ >= rsm::kLevelOrder && op.id < s.info.highest_request) reordered_.insert(s.info.id);
-    if (level_ < rsm::kLevelOrder && op.id < s.resumed_after) promises_order_ = false;
+    if (op.id < s.info.highest_request) reordered_.insert(s.info.id);
     s.info.highest_request = std::max(s.info.highest_request, op.id);
     const size_t at = expected_.back().replies.size();
     if (done != nullptr) {
@@ -379,11 +373,9 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
     }
     ++s.uncounted;
     s.made += reply.data.size();
-    if (op.name != nullptr) name_places_.push_back(now_);
     if (op.name != nullptr && reply.kind != rsm::ReplyKind::failed) {
-      name_places_.back() = now_ + static_cast<DurationNs>(op.name->keep_ms) * kNsPerMs;
-      names_[{op.service.value, op.name->name.str()}] = {op.payload.str(), reply,
-                                                         name_places_.back()};
+      const LogTime until = now_ + static_cast<DurationNs>(op.name->keep_ms) * kNsPerMs;
+      names_[{op.service.value, op.name->name.str()}] = {op.payload.str(), reply, until};
     }
   }
   s.replies[op.id.value] = {std::move(payload), reply, op.payload};
@@ -394,7 +386,6 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
 }
 
 bool SessionModel::has_room_for_name(ServiceNum num) const {
-  if (level_ < rsm::kLevelKeyStore) return name_places_.size() < limits_.names_max;
   if (key_bytes_max_ == 0) return names_.size() < limits_.names_max;
   uint64_t all = 0, own = 0;
   for (const auto& [key, named] : names_) {

@@ -57,7 +57,6 @@ class SessionModel {
   static uint64_t digest_of(const std::vector<rsm::SessionInfo>& sessions);
   // Whether a session with this id has begun and ended.
   bool has_ended(const Uuid& id) const { return ended_.contains(id); }
-  uint32_t level() const { return level_; }
   uint64_t expired() const { return expired_; }
   size_t sessions() const { return sessions_.size(); }
   bool is_live(const Uuid& id) const;
@@ -79,9 +78,7 @@ class SessionModel {
   std::optional<std::pair<std::string, Index>> next_open(ServiceNum num) const;
   // The commands of all services, in the order in which they took effect.
   const std::vector<std::pair<SessionNum, LedgerOp>>& order() const { return order_; }
-  // False if the reply cache refused a command at a feature level that lets others overtake it.
-  bool promises_order() const { return promises_order_; }
-  // The sessions in which a command ran after one with a higher request id, from level 8.
+  // The sessions in which a command ran after one with a higher request id.
   const std::set<Uuid>& reordered() const { return reordered_; }
 
   // For table services (session_model_tables.cpp).
@@ -106,7 +103,6 @@ class SessionModel {
     uint64_t floor = 1;
     uint64_t refused_from = 1, refused_to = 0;  // ids that later ones must not overtake
     uint64_t overtaken_below = 0;               // ids that a new holder cannot run any more
-    RequestId resumed_after;                    // the highest id at the last takeover
     std::map<uint64_t, CachedReply> replies;
     std::map<PushId, uint64_t> push_bytes;  // of those that are not acknowledged
     Index acknowledged_in;                  // the last entry that removed one of them
@@ -176,7 +172,6 @@ class SessionModel {
   std::map<SessionNum, Index> ended_at_;
   TransactionObserver* observer_ = nullptr;
   std::vector<std::pair<SessionNum, LedgerOp>> order_;
-  bool promises_order_ = true;
   std::set<Uuid> reordered_;
   struct Service {
     std::string name;  // empty: it was dropped
@@ -219,7 +214,6 @@ class SessionModel {
   std::map<std::pair<uint64_t, std::string>, Named> names_;  // by service and name
   // When each place for a name becomes free, oldest first. A command that fails leaves its name
   // unused, but its place is free only after all earlier ones.
-  std::deque<LogTime> name_places_;  // below kLevelKeyStore
   uint64_t key_bytes_max_ = 0;
   uint32_t level_ = 1;
   const rsm::ApplyOutput* truth_ = nullptr;

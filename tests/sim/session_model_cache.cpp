@@ -55,9 +55,7 @@ void SessionModel::on(const rsm::ReleaseReplies& op) {
 }
 
 rsm::Reply SessionModel::refuse_for_now(Session& s, RequestId id) {
-  if (level_ < rsm::kLevelOrder) {
-    promises_order_ = false;
-  } else if (s.refused_from > s.refused_to) {
+  if (s.refused_from > s.refused_to) {
     s.refused_from = s.refused_to = id.value;
   } else {
     s.refused_from = std::min(s.refused_from, id.value);

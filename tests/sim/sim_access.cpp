@@ -67,8 +67,7 @@ class AccessChanges : ScriptedClients {
       if (keeps_reading) call(late, Target::query);
       pass(kTimeoutNs / 8);
     }
-    if (renews(late) && cluster_.model_.level() >= rsm::kLevelTableUse)
-      cluster_.fail("a session was renewed although an end hook has seen it end");
+    if (renews(late)) cluster_.fail("a session was renewed although an end hook has seen it end");
     cluster_.hit("session hooks were deployed after a client's last command");
   }
 

@@ -77,7 +77,7 @@ bool NodeState::may_read_as_follower() const {
          !has(Trouble::quarantined) && !has(Trouble::contradicted) && !has(Trouble::slow_snapshot);
 }
 
-bool NodeState::serving() const {
+bool NodeState::is_established_leader() const {
   return can_take_part() && view.leader_ready && applied >= view.serve_after &&
          !has(Trouble::halted) && !has(Trouble::quarantined) && raft.role() == raft::Role::leader &&
          raft.term() == view.term;
@@ -88,7 +88,8 @@ const Status& NodeState::standstill() const {
 }
 
 bool NodeState::is_unfit_to_lead() const {
-  return is_restoring() || !standstill().is_ok() || has(Trouble::quarantined);
+  return is_restoring() || !standstill().is_ok() || has(Trouble::quarantined) ||
+         has(Trouble::old_members);
 }
 
 bool NodeState::has_diverged_replica(ServiceNum service) const {
@@ -226,14 +227,6 @@ bool NodeState::majority_has_space(Mono at) const {
   if (!has(Trouble::no_space) && little_space.empty()) return true;
   return raft::has_quorum(raft::voter_sets(raft.membership()),
                           [&](NodeId id) { return has_space(id, at); });
-}
-
-Status check_level(const NodeState& node, uint32_t level) {
-  if (node.cluster_level >= level) return Status::ok();
-  return {RAFTCS_ERR_BAD_STATE,
-          "the cluster is at feature level " + std::to_string(node.cluster_level) +
-              ", and this needs level " + std::to_string(level) +
-              ". When all members run this release of raftcs: raftcs level raise"};
 }
 
 }  // namespace raftcs::server

@@ -50,6 +50,7 @@ enum class Trouble : uint8_t {
   service,           // a decoupled or table service is unhealthy
   no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
   no_space,          // little disk space is left
+  old_members,       // too few voters support rsm::kLevelFloor (services/level_floor.hpp)
   damaged,           // data on the disk is corrupt; the text describes the repair
   quarantined,       // this node's state has diverged from the majority's
   diverged,          // the members' states differ, and it is unknown which is correct
@@ -57,7 +58,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 31;
+constexpr size_t kTroubles = 32;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -121,7 +122,9 @@ struct NodeState {
   void log_line(int level, std::string text);
 
   bool can_take_part() const { return !has(Trouble::failed) && !finished; }
-  bool serving() const;
+  // Whether this node leads, and has applied all entries of earlier leaders.
+  bool is_established_leader() const;
+  bool serving() const { return cluster_level >= rsm::kLevelFloor && is_established_leader(); }
   bool may_read_as_follower() const;  // with a read index from the leader
   // Whether a new cluster is still creating this initial service. Clients may already call it.
   bool is_creating_service(const std::string& name) const {
@@ -139,7 +142,8 @@ struct NodeState {
   // Returns why the apply thread is halted or stalled, or OK (upkeep/stall_detector.hpp).
   const Status& standstill() const;
   bool is_draining() const { return drain != Drain::off; }
-  // True if the node has diverged, is halted or stalled, or is restoring a snapshot.
+  // True if the node has diverged, is halted or stalled, is restoring a snapshot, or cannot raise
+  // the feature level to its floor.
   bool is_unfit_to_lead() const;
   bool should_not_lead() const { return drain == Drain::on || is_unfit_to_lead(); }
   bool refuses_leadership() const { return should_not_lead() || has(Trouble::slow_disk); }
@@ -230,8 +234,5 @@ struct NodeState {
   const Index& restoring_to = fields_.restoring_to;
   const std::set<NodeId>& out_of_service = fields_.out_of_service;
 };
-
-// Returns OK if operations of this feature level may be proposed, and otherwise the reason.
-Status check_level(const NodeState& node, uint32_t level);
 
 }  // namespace raftcs::server

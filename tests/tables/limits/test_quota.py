@@ -244,10 +244,6 @@ class Size(unittest.TestCase):
             heap = cluster.connect().service('heap')
             heap.put(1, 7 * MIB)
             self.assertIn('not enforced', cluster.troubles(1)['table_quota'])
-            self.assertIn('raftcs level raise', cluster.cli('table', 'quota', 'auto').stderr)
-            self.assertIn('feature level 11',
-                          cluster.cli('table', 'quota', 'warn', '--share', 'third').stderr)
-            cluster.must('level', 'raise', '--yes')
             self.assertTrue(fits(heap, 2, 1))
             for wrong in ('0', '1.5GiB', '4GB', 'on', '', '99999999999TiB'):
                 self.assertIn('is not a quota', cluster.cli('table', 'quota', wrong).stderr)

@@ -118,54 +118,16 @@ TEST_F(Peers, OnlySoManyQuestionsForOffersWait) {  // kAskersMax
   EXPECT_EQ(asked, 1024);
 }
 
-// Leaders of older releases drop the question for a read index, so they are not asked.
-TEST_F(Peers, RD_05_ALeaderThatOffersNoReadIndexIsNotAsked) {
-  const auto heartbeat = [&] {
-    raft::AppendRequest append;
-    append.prev_index = append.commit = Index(1);
-    append.prev_term = Term(1);
-    frame(2, uuid(2), 2, append);
-  };
-  std::vector<wire::ServerMessage> answers;
-  size_t offers_asked = 0, reads_asked = 0;
-  const auto turn = [&] {
-    server::NodeEffects effects = node_->take_effects(now_);
-    wire::DecodeError error;
-    for (const auto& sent : effects.client_frames)
-      ASSERT_TRUE(wire::decode_server_frame(sent.frame, {}, &answers, &error));
-    for (const auto& sent : effects.peer_frames) {
-      wire::PeerEnvelope envelope;
-      wire::PeerOffers offers;
-      wire::PeerRead read;
-      offers_asked += wire::decode_peer_as(sent.frame, {}, &envelope, &offers, &error) ? 1 : 0;
-      reads_asked += wire::decode_peer_as(sent.frame, {}, &envelope, &read, &error) ? 1 : 0;
-    }
-  };
-  const auto ask = [&](uint64_t correlation) {
-    wire::FrameBuilder builder;
-    builder.add(wire::ClientMessage(wire::Query{0, correlation, "ledger", {}}));
-    node_->client_frame(1, builder.take().front(), now_, {});
-    turn();
-  };
-  heartbeat();
-  turn();
-  ask(1);
-  EXPECT_EQ(offers_asked, 1u);
-  for (int i = 0; i < 6 && answers.empty(); ++i) {
-    now_ = now_ + 100 * kMs;
-    heartbeat();
-    node_->tick(now_);
-    turn();
-  }
-  ask(2);
-  ASSERT_EQ(answers.size(), 2u);
-  for (const wire::ServerMessage& answer : answers) {
-    const auto* refusal = std::get_if<wire::QueryResponse>(&answer);
-    ASSERT_NE(refusal, nullptr);
-    EXPECT_EQ(refusal->status, RAFTCS_ERR_NOT_LEADER);
-    EXPECT_EQ(refusal->leader.id, NodeId(2));
-  }
-  EXPECT_EQ(reads_asked, 0u);
+// A follower of release 0.9 serves no linearizable query until the leader has offered reads.
+TEST_F(Peers, TheOfferOfReadIndexesIsAnsweredAtOnce) {
+  wire::PeerEnvelope envelope{uuid(9), NodeId(2), NodeId(1), uuid(2)};
+  node_->peer_frame(wire::encode_peer_offers(envelope, {false, 7, {{wire::kReadsOffer}}}), now_);
+  std::swap(envelope.from, envelope.to);
+  envelope.incarnation = uuid(1);
+  const Bytes answer = wire::encode_peer_offers(envelope, {true, 7, {{wire::kReadsOffer, 1, 1}}});
+  const server::NodeEffects effects = node_->take_effects(now_);
+  EXPECT_TRUE(std::ranges::any_of(
+      effects.peer_frames, [&](const auto& sent) { return sent.frame.view() == answer.view(); }));
 }
 
 }  // namespace

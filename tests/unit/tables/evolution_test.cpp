@@ -159,7 +159,6 @@ TEST(Drop, NeedsTheCodeAndTheLevel) {
   };
   constexpr uint32_t kLow = rsm::kLevelDeployments - 1;
   EXPECT_PRED2(has, refusal({}), "does not run the service's code");
-  EXPECT_PRED2(has, refusal({.code = &rig.code, .cluster_level = kLow}), "raftcs level raise");
   const Definition renamed = parse_definition("table v was u: int -> int").value();
   EXPECT_PRED2(has, deployment_writes(tree, renamed, {}, kLow).status().text(),
                "raftcs level raise");

@@ -8,7 +8,7 @@
 namespace raftcs::plugin {
 namespace {
 
-constexpr std::string_view kBeginning = "(engine ";
+constexpr std::string_view kEnginePrefix = "(engine ";
 constexpr std::string_view kBefore = ", before version ";
 constexpr std::string_view kFingerprint = " fingerprint ";
 constexpr size_t kFingerprintDigits = 8;
@@ -25,12 +25,12 @@ std::string library_of(const Edition& plugin, uint32_t apply_version) {
     (void)std::from_chars(older.data(), older.data() + older.size(), from);
     text = apply_version < from ? older : text.substr(0, other);
   }
-  const size_t legacy_at = text.find(rsm::legacy::kEngineBeginning);
+  const size_t legacy_at = text.find(rsm::legacy::kEngineVersionPrefix);
   const bool is_legacy = legacy_at != std::string_view::npos;
-  const size_t begin = is_legacy ? legacy_at : text.find(kBeginning);
+  const size_t begin = is_legacy ? legacy_at : text.find(kEnginePrefix);
   const size_t end = text.find(')', begin);
   if (begin == std::string_view::npos || end == std::string_view::npos) return {};
-  const size_t name = begin + (is_legacy ? 1 : kBeginning.size());
+  const size_t name = begin + (is_legacy ? 1 : kEnginePrefix.size());
   std::string library(text.substr(name, end - name));
   if ((!is_legacy || apply_version >= rsm::legacy::kFingerprintFrom) &&
       text.substr(end + 1).starts_with(kFingerprint))
@@ -50,8 +50,8 @@ bool libraries_differ(std::string_view library, std::string_view other) {
 
 bool names_library(std::string_view plugin_version) {
   return plugin_version.size() <= kVersionBytesMax &&
-         (plugin_version.find(kBeginning) != std::string_view::npos ||
-          plugin_version.find(rsm::legacy::kEngineBeginning) != std::string_view::npos);
+         (plugin_version.find(kEnginePrefix) != std::string_view::npos ||
+          plugin_version.find(rsm::legacy::kEngineVersionPrefix) != std::string_view::npos);
 }
 
 }  // namespace raftcs::plugin

@@ -104,7 +104,7 @@ Step event_step(const AppliedEntry& told, std::string text) {
 }
 
 // Reports the session events that the plugin's hooks receive.
-void tell_sessions(const AppliedEntry& told, const StepFn& tell) {
+void report_sessions(const AppliedEntry& told, const StepFn& tell) {
   const auto say = [&](SessionNum session, std::string text) {
     Step step = event_step(told, std::move(text));
     step.session = session;
@@ -117,7 +117,7 @@ void tell_sessions(const AppliedEntry& told, const StepFn& tell) {
   for (const auto& s : told.out.sessions_ended) say(s.num, end_text(s.reason));
 }
 
-void tell_services(const AppliedEntry& told, const std::string& only, const StepFn& tell) {
+void report_services(const AppliedEntry& told, const std::string& only, const StepFn& tell) {
   const auto say = [&](ServiceNum num, std::string text) {
     const rsm::ServiceInfo* service = service_of(told.side, num);
     if (service == nullptr || !is_wanted(told.side, *service, only)) return;
@@ -161,8 +161,8 @@ void report_entry(const AppliedEntry& told, const std::string& service, const St
     return is_wanted(told.side, s, service);
   });
   if (!is_there) return;
-  tell_services(told, service, tell);
-  tell_sessions(told, tell);
+  report_services(told, service, tell);
+  report_sessions(told, tell);
   for_each_command(told, [&](const rsm::Command& c, const rsm::ServiceInfo* s, size_t place) {
     if (s == nullptr ? service.empty() : is_wanted(told.side, *s, service))
       tell(step_of(told, c, s, place));

@@ -15,7 +15,7 @@ class Run {
   Status run(sys::FileSystem& fs) {
     RCS_ASSIGN(source, open_source(fs, options_.data));
     RCS_TRY(check_range(source));
-    tell_beginning(source);
+    report_start(source);
     const std::string files = fs.list(options_.data) ? options_.data : "";
     RCS_ASSIGN(side, open(options_.plugin));
     side->read_files(fs, files);
@@ -57,7 +57,7 @@ class Run {
     return {RAFTCS_ERR_NOT_FOUND, "the log ends with entry " + to_string(source.end())};
   }
 
-  void tell_beginning(const Source& source) const {
+  void report_start(const Source& source) const {
     for (const std::string& note : source.notes) say(StepKind::note, {}, note);
     if (source.committed < to_)
       say(StepKind::note, source.committed.next(),

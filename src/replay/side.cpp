@@ -68,12 +68,12 @@ Status Side::begin(Index index, const rsm::ReadFn& snapshot, Index work_to) {
   index_ = index;
   machine_ = std::make_unique<rsm::Machine>(*this, rsm::Limits{});
   machine_->replay();
-  aparts_.clear();
+  decoupled_.clear();
   work_.clear();
   if (index) RCS_TRY(machine_->restore(snapshot));
   services_ = machine_->services();
   for (const rsm::Beginning& from : machine_->beginnings()) {
-    auto& apart = aparts_[from.service];
+    auto& apart = decoupled_[from.service];
     apart = std::make_unique<rsm::Machine>(*this, rsm::Limits{}, true);
     if (!from.base.empty()) RCS_TRY(restore_decoupled(from, apart.get()));
     for (const raft::Entry& work : from.work) {
@@ -115,7 +115,7 @@ Status Side::restore_decoupled(const rsm::Beginning& from, rsm::Machine* apart) 
 
 // Applies a backlog entry. Its replies replace the placeholders of its commands in `out`.
 Status Side::run_apart(const rsm::Work& work, rsm::ApplyOutput* out, size_t first_reply) {
-  auto& apart = aparts_[work.service];
+  auto& apart = decoupled_[work.service];
   if (apart == nullptr) apart = std::make_unique<rsm::Machine>(*this, rsm::Limits{}, true);
   rsm::ApplyOutput own;
   RCS_TRY(apart->apply(work.entry, &own));

@@ -131,7 +131,7 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   Status run_apart(const rsm::Work& work, rsm::ApplyOutput* out, size_t first_reply);
   // The machines hold instances, so they must be destroyed first.
   std::unique_ptr<rsm::Machine> machine_;
-  std::map<ServiceNum, std::unique_ptr<rsm::Machine>> aparts_;  // one per decoupled service
+  std::map<ServiceNum, std::unique_ptr<rsm::Machine>> decoupled_;  // one per decoupled service
 };
 
 // Reports entry into the plugin on construction, and the return on destruction.

@@ -145,13 +145,13 @@ void Applier::hand_out_work(const raft::Entry& entry) {
 }
 
 void Applier::tell_in_doubt(const Apart& apart) {
-  const auto tell_one = [this](const Apart::Command& c, Index entry) {
+  const auto reply_in_doubt = [this](const Apart::Command& c, Index entry) {
     out_->replies.push_back({c.session, c.id, ReplyKind::in_doubt, 0, {}, entry, {}, c.digest});
   };
   for (const Apart::Open& open : apart.open)
     for (const Apart::Command& c : open.commands) {
-      tell_one(c, open.entry);
-      for (const Apart::Command& other : s_.names.others(c.name)) tell_one(other, open.entry);
+      reply_in_doubt(c, open.entry);
+      for (const Apart::Command& other : s_.names.others(c.name)) reply_in_doubt(other, open.entry);
     }
   hash_replies();
 }

@@ -26,7 +26,7 @@ inline const ServiceCapabilities& capabilities(std::string_view type_id) {
 
 // That plugin's version string names its engine like this, and its fingerprint counts from this
 // behaviour version on.
-constexpr std::string_view kEngineBeginning = "(SQLite ";
+constexpr std::string_view kEngineVersionPrefix = "(SQLite ";
 constexpr uint32_t kFingerprintFrom = 6;
 
 // Released tools send these verbs, and released manuals quote these remedies.

@@ -7,11 +7,11 @@
 namespace raftcs::server {
 namespace {
 
-constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
-constexpr int kApplyEveryMs = 10;              // the apply interval while no caller is waiting
-constexpr int kWorkPerTrim = 19;               // so trimming takes 5 % of a busy apply thread
-constexpr DurationNs kTellNs = 50 * kNsPerMs;  // busy workers report results this often
-constexpr size_t kLocalTurnBytesMax = 32 << 10;
+constexpr int kWorkerRetryMs = 500;              // a full disk, a missing plugin
+constexpr int kApplyEveryMs = 10;                // the apply interval while no caller is waiting
+constexpr int kWorkPerTrim = 19;                 // so trimming takes 5 % of a busy apply thread
+constexpr DurationNs kReportNs = 50 * kNsPerMs;  // busy workers report results this often
+constexpr size_t kLocalIterationBytesMax = 32 << 10;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ void RealServer::start_service_lanes() {
   const rsm::Limits
       limits;  // replicated, so independent of node settings (limits.sessions is only admission)
   apply_lane_ = std::make_unique<ApplyLane>(*dir_, *apply_watch_, limits, options_.lane_bounds);
-  apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
+  apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= report_at_; },
                         [this] { return end_lanes_.load(); });
   apply_lane_->set_clock(sys::mono_now);
   apply_lane_->set_memory_meter([] {
@@ -28,7 +28,7 @@ void RealServer::start_service_lanes() {
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
-      kTellNs});
+      kReportNs});
   table_threads_ = std::make_unique<TableThreads>(TableEnvironment{
       options_, *fs_, plugins_, [this](int level, const std::string& line) { log(level, line); },
       [this](TableDone&& done) {
@@ -103,7 +103,7 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
     const bool only_entries = ApplyLane::only_entries(*jobs);
     ApplyDone done;
     const Mono begun = sys::mono_now();
-    tell_at_ = begun + kTellNs;
+    report_at_ = begun + kReportNs;
     apply_lane_->run(jobs, &done);
     if (from_files && !done.halted.is_ok() && plugins_.find_new()) apply_lane_->run(jobs, &done);
     is_blocked = done.is_blocked();
@@ -176,7 +176,7 @@ void RealServer::run_core() {
   // A local client handles a small frame itself. Under load, the core works in parallel with it.
   sockets_->local().set_on_frame(
       // NOLINTNEXTLINE(bugprone-exception-escape): std::visit throws only for a valueless job.
-      [this](size_t bytes) noexcept { hand_over(bytes > kLocalTurnBytesMax); });
+      [this](size_t bytes) noexcept { hand_over(bytes > kLocalIterationBytesMax); });
   if (table_threads_) sockets_->watch(table_threads_->fd());
   sockets_->wake();  // for frames that came earlier
   std::vector<net::ServerInput> inputs;

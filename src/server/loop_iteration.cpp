@@ -133,7 +133,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   for (raft::Outgoing& outgoing : e.messages) sending_.send(std::move(outgoing));
   if (e.restore) {
-    upkeep_.snapshots.log_begins_anew();
+    upkeep_.snapshots.log_restarted();
     restore(*e.restore);
   }
   if (!e.apply.empty()) {

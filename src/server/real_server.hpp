@@ -138,7 +138,7 @@ class RealServer final : public Server {
   std::unique_ptr<Worker<SnapshotJob>> snapshot_worker_;
   std::atomic<bool> end_lanes_{false};
   std::atomic<bool> awaits_applied_{false};  // the node's latest NodeEffects::awaits_applied
-  Mono tell_at_;                             // [apply thread] when to report results
+  Mono report_at_;                           // [apply thread] when to report results
   Mono trim_at_;                             // [apply thread] the next step of trimming under load
 
   Outbox outbox_{options_.lane_bounds.result_bytes, [this] {

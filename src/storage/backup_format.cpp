@@ -16,7 +16,7 @@ constexpr uint32_t kBackupFormatSecured = 4;  // has the fields of format 3
 constexpr uint32_t kBackupDescriptionBytesMax = 8 << 20;
 constexpr size_t kBackupFixedBytes = sizeof kBackupMagic + 4 + 4;
 
-Status damaged_backup(const std::string& path, uint64_t offset, const std::string& what) {
+Status corrupt_backup(const std::string& path, uint64_t offset, const std::string& what) {
   return {RAFTCS_ERR_CORRUPT, path + " at byte " + std::to_string(offset) + ": " + what};
 }
 
@@ -71,16 +71,16 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
   std::memcpy(&format, fixed + sizeof kBackupMagic, 4);
   std::memcpy(&description_bytes, fixed + sizeof kBackupMagic + 4, 4);
   if (got != sizeof fixed || std::memcmp(fixed, kBackupMagic, sizeof kBackupMagic) != 0)
-    return damaged_backup(path, 0, "not a backup, or its header is corrupt");
+    return corrupt_backup(path, 0, "not a backup, or its header is corrupt");
   if (description_bytes > kBackupDescriptionBytesMax)
-    return damaged_backup(path, sizeof kBackupMagic + 4, "the header of the backup is corrupt");
+    return corrupt_backup(path, sizeof kBackupMagic + 4, "the header of the backup is corrupt");
   std::vector<uint8_t> head(kBackupFixedBytes + description_bytes + 4);
   RCS_ASSIGN(head_got, snapshot.file->read_at(0, head.data(), head.size()));
-  if (head_got != head.size()) return damaged_backup(path, head_got, "the file ends in its header");
+  if (head_got != head.size()) return corrupt_backup(path, head_got, "the file ends in its header");
   uint32_t checksum = 0;
   std::memcpy(&checksum, head.data() + head.size() - 4, 4);
   if (crc32c(0, head.data(), head.size() - 4) != checksum)
-    return damaged_backup(path, 0, "the header of the backup is corrupt");
+    return corrupt_backup(path, 0, "the header of the backup is corrupt");
   if (format < kBackupFormat || format > kBackupFormatSecured)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " is a backup of format " + std::to_string(format) +
                                              ", and this version reads formats up to " +
@@ -103,17 +103,17 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
     library.plugin_version = in.text();
   }
   fits = fits && in.at_end() && out.files.bytes <= UINT64_MAX - snapshot.meta.size;
-  if (!fits) return damaged_backup(path, kBackupFixedBytes, "the backup's metadata is malformed");
+  if (!fits) return corrupt_backup(path, kBackupFixedBytes, "the backup's metadata is malformed");
   std::memcpy(out.origin.cluster.bytes.data(), cluster.data(), cluster.size());
   RCS_ASSIGN(size, snapshot.file->size());
   const uint64_t body_bytes = size - snapshot.body_offset;
   const uint64_t all = snapshot.meta.size + out.files.bytes;
   if (body_bytes < all)
-    return damaged_backup(
+    return corrupt_backup(
         path, size,
         "the file ends here, and " + std::to_string(all - body_bytes) + " bytes are missing");
   if (body_bytes > all)
-    return damaged_backup(path, snapshot.body_offset + all, "the backup has trailing data");
+    return corrupt_backup(path, snapshot.body_offset + all, "the backup has trailing data");
   return out;
 }
 

@@ -166,7 +166,7 @@ class Volume:
         self.cluster.servers[away].start(WAIT_S)
         self.cluster.converged()
 
-    def restart_each(self):  # kTellNs
+    def restart_each(self):  # kReportNs
         for server in self.cluster.servers.values():
             expect(server.stop(WAIT_S), 0, 'the exit code of a server')
             server.start(WAIT_S)

@@ -56,7 +56,7 @@ Result<std::optional<Mark>> read_mark(sys::FileSystem& fs, const std::string& pa
 }
 
 Status unmark(sys::FileSystem& fs, const std::string& directory) {
-  RCS_TRY(fs.remove(storage::join_path(directory, kLeapName)));
+  RCS_TRY(fs.remove(storage::join_path(directory, kIndexJumpFileName)));
   return fs.sync_directory(directory);
 }
 
@@ -180,7 +180,7 @@ Result<EngineServices> engine_services(sys::FileSystem& fs, const std::string& d
 
 Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
                  Index last) {
-  const std::string path = storage::join_path(directory, kLeapName);
+  const std::string path = storage::join_path(directory, kIndexJumpFileName);
   RCS_ASSIGN(there, fs.exists(path));  // left by an interrupted run
   if (there) RCS_TRY(unmark(fs, directory));
   ByteWriter out;
@@ -203,7 +203,7 @@ Index index_jump_target(Index last, int64_t wall_ms) {
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
                       std::vector<std::string>* notes) {
-  const std::string path = storage::join_path(directory, kLeapName);
+  const std::string path = storage::join_path(directory, kIndexJumpFileName);
   RCS_ASSIGN(there, fs.exists(path));
   if (!there) return Status::ok();
   RCS_ASSIGN(mark, read_mark(fs, path));

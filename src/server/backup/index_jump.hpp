@@ -22,7 +22,7 @@
 
 namespace raftcs::server {
 
-constexpr char kLeapName[] = "leap";
+constexpr char kIndexJumpFileName[] = "leap";
 constexpr char kPauseTimersName[] = "pause-timers";  // an empty file: the jump pauses all timers
 
 // Writes the marker durably. Requires: the caller has locked the directory.

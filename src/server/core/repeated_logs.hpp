@@ -18,14 +18,14 @@ class Repeats {
   std::string tell(const std::string& what, const std::string& line, Mono now);
 
  private:
-  struct Told {
+  struct Logged {
     Mono at, last;       // when the event was last logged, and when it last occurred
     DurationNs pause;    // the minimum time from `at` to the next line
     uint64_t since = 0;  // occurrences since `at`
   };
   bool has_room(Mono now);
 
-  std::map<std::string, Told> told_;
+  std::map<std::string, Logged> logged_;
 };
 
 }  // namespace raftcs::server

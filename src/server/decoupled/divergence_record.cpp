@@ -10,7 +10,7 @@ namespace raftcs::server {
 namespace {
 
 // Release 64bdd57 reads only the first file, and at most 64 bytes of it.
-constexpr char kDiffersName[] = "differs", kVotesName[] = "votes";
+constexpr char kDivergedFileName[] = "differs", kVotesFileName[] = "votes";
 // Release eb4dfb2a ignores a line "own" that does not repeat the first file.
 constexpr std::string_view kVotesLabel = "own 0 0 0 0 0 ";
 
@@ -63,8 +63,8 @@ void DivergenceRecord::write() {
     write_replies(votes << "majority ", verdict);
     votes << ' ' << to_string(verdict.term) << '\n';
   }
-  if (store(kVotesName, votes.str(), kVotesLabel).is_ok() &&
-      store(kDiffersName, differs.str(), storage::kChecksumLabel).is_ok() &&
+  if (store(kVotesFileName, votes.str(), kVotesLabel).is_ok() &&
+      store(kDivergedFileName, differs.str(), storage::kChecksumLabel).is_ok() &&
       fs_.sync_directory(where_.directory).is_ok())
     unwritten_.reset();
 }
@@ -73,8 +73,8 @@ void DivergenceRecord::write() {
 Result<AuditRecord> DivergenceRecord::recall() {
   using State = storage::TextFile::State;
   if (unwritten_) return *unwritten_;
-  RCS_ASSIGN(differs, storage::read_text_file(fs_, where_.path(kDiffersName)));
-  RCS_ASSIGN(votes, storage::read_text_file(fs_, where_.path(kVotesName), kVotesLabel));
+  RCS_ASSIGN(differs, storage::read_text_file(fs_, where_.path(kDivergedFileName)));
+  RCS_ASSIGN(votes, storage::read_text_file(fs_, where_.path(kVotesFileName), kVotesLabel));
   AuditRecord record;
   if (auto parsed = parse_votes(votes.text))
     record = std::move(*parsed);
@@ -87,7 +87,7 @@ Result<AuditRecord> DivergenceRecord::recall() {
   } else if (!read_replies(in, &noted.expected)) {
     differs.state = State::corrupt;
     if (!record.divergence)
-      return Status(RAFTCS_ERR_CORRUPT, where_.path(kDiffersName) +
+      return Status(RAFTCS_ERR_CORRUPT, where_.path(kDivergedFileName) +
                                             " is corrupt: remove it if this member has the " +
                                             "same plugin file as the others");
   } else {
@@ -99,7 +99,7 @@ Result<AuditRecord> DivergenceRecord::recall() {
   }
 
   for (const auto& [name, state] :
-       {std::pair(+kDiffersName, differs.state), std::pair(+kVotesName, votes.state)}) {
+       {std::pair(+kDivergedFileName, differs.state), std::pair(+kVotesFileName, votes.state)}) {
     if (state == State::corrupt && warn_)
       warn_(where_.path(name) + " is corrupt and is rewritten; check the disk");
     if (state == State::corrupt || state == State::unchecked) unwritten_ = record;

@@ -38,7 +38,7 @@ void AddressChanges::all_peers_silent(DurationNs silent_ns, Mono now) {
   said_since_ = now;
 }
 
-bool AddressChanges::was_told() {
+bool AddressChanges::move_reported() {
   if (std::exchange(says_other_, false)) std::swap(own_, other_);
   return !std::exchange(has_moved_, true);
 }
@@ -145,7 +145,7 @@ void AddressChanges::forget_settled(const raft::Membership& membership) {
   const raft::Member* self = raft::find_member(membership, self_);
   if (self == nullptr) return;
   // The members reached this node at the other address, and the leader has recorded it.
-  if (says_other_ && self->peer_address == other_.peer_address) was_told();
+  if (says_other_ && self->peer_address == other_.peer_address) move_reported();
   if (self->peer_address == own_.peer_address) has_moved_ = false;
 }
 

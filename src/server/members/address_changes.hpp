@@ -47,7 +47,7 @@ class AddressChanges {
   void all_peers_silent(DurationNs silent_ns, Mono now);
   // A member reaches this node at the announced address, not the configured one. Returns true if
   // the move was not known yet.
-  bool was_told();
+  bool move_reported();
   // Returns whether the configuration has one of this node's former client addresses.
   bool has_left_clients(const raft::Member& self) const;
 

@@ -19,7 +19,7 @@ constexpr size_t kMajorityClocksMin = 3;
 constexpr size_t kDigitsMax = 15;  // keeps differences from overflowing
 constexpr Index kOwnTime{0}, kMajorityTime{1};
 
-std::string apart_text(int64_t ms) {
+std::string clock_offset_text(int64_t ms) {
   const int64_t s = (std::abs(ms) + 500) / 1000;
   return (s < 600 ? std::to_string(s) + " s" : std::to_string(s / 60) + " min") +
          (ms > 0 ? " ahead of" : " behind");
@@ -102,7 +102,7 @@ void Clocks::compare() {
     if (is_off)
       node_.log_line(
           RAFTCS_LOG_WARNING,
-          whose + " is " + apart_text(clock.off_ms) +
+          whose + " is " + clock_offset_text(clock.off_ms) +
               " those of the others. While it leads, methods that read its clock get a wrong time, "
               "and timers for a time of day can run " +
               (clock.off_ms > 0 ? "early unless it has learned the majority's time" : "late") +

@@ -247,10 +247,10 @@ void Contacts::greet(NodeId peer, Mono now) {
   it->second = now;
   say_hello(peer,
             Index(std::max<uint64_t>(1, static_cast<uint64_t>(silent_ns(peer, now) / kNsPerMs))));
-  if (has_moved) tell_moved(peer);
+  if (has_moved) notify_moved(peer);
 }
 
-void Contacts::tell_moved(NodeId peer) {
+void Contacts::notify_moved(NodeId peer) {
   node_.send_contact(peer, peer, {node_.own.peer_address, wire::ContactReason::moved, Index(), ""});
 }
 
@@ -327,13 +327,13 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   if (!has_moved) return;
   node_.log_line(RAFTCS_LOG_INFO, "member " + to_string(id) + " is at " + addresses_[id] +
                                       " now; it was unreachable at " + before);
-  tell_moved(id);
+  notify_moved(id);
   if (node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
 }
 
 void Contacts::was_moved(const wire::PeerEnvelope& e, Mono now) {
   if (!admits(e, now)) return;
-  const bool is_news = moves_.was_told();
+  const bool is_news = moves_.move_reported();
   node_.edit(Owner<Contacts>()).own = moves_.own();
   if (is_news && node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
 }
@@ -370,7 +370,7 @@ void Contacts::was_refused(const wire::PeerEnvelope& e, const wire::PeerContact&
   if (c.reason == wire::ContactReason::other_cluster) met_foreign_node(e, c, now);
   std::string text = "node " + to_string(e.from) + " refuses this one: " + c.text;
   if (c.reason == wire::ContactReason::not_member) text += ". Stop it, or add it again";
-  if (c.reason == wire::ContactReason::other_disk) eligibility_.told_of_other_disk();
+  if (c.reason == wire::ContactReason::other_disk) eligibility_.other_disk_reported();
   standing_.refused(c, std::move(text));
 }
 
@@ -459,7 +459,7 @@ void Contacts::membership_changed(const raft::Membership& before, Mono now) {
   for (const raft::Member& m : node_.view.members.members) guests_.erase(m.id);
   moves_.forget_settled(node_.view.members);
   node_.edit(Owner<Contacts>()).own = moves_.own();
-  tell_at_ = now;
+  report_address_at_ = now;
   update_addresses();
   eligibility_.update();
   standing_.update();
@@ -468,14 +468,14 @@ void Contacts::membership_changed(const raft::Membership& before, Mono now) {
 // --- configuration updates by the leader --------------------------------------------------------
 
 void Contacts::tick(Mono now) {
-  if (now >= tell_at_) tell_clients_address(now);
+  if (now >= report_address_at_) report_client_address(now);
   if (now >= bind_at_) bind_disks(now);
 }
 
-void Contacts::tell_clients_address(Mono now) {
+void Contacts::report_client_address(Mono now) {
   const raft::Member* self = node_.self();
   const bool is_wrong = self != nullptr && moves_.has_left_clients(*self);
-  tell_at_ = is_wrong && node_.can_take_part() ? now + kBindAgainNs : Mono::never();
+  report_address_at_ = is_wrong && node_.can_take_part() ? now + kBindAgainNs : Mono::never();
   const NodeId leader = node_.view.leader;
   if (is_wrong && leader && leader != node_.identity.node)
     say_hello(leader, Index(), node_.identity.node);

@@ -53,7 +53,7 @@ class Contacts {
   // configuration. It also records the addresses of members that have moved.
   void bind_disks_at(Mono at) { bind_at_ = at; }
   void tick(Mono now);
-  Mono next() const { return std::min(bind_at_, tell_at_); }
+  Mono next() const { return std::min(bind_at_, report_address_at_); }
 
  private:
   // A node of this cluster that is not in the local configuration. It may already be the leader, or
@@ -78,7 +78,7 @@ class Contacts {
   };
 
   void bind_disks(Mono now);
-  void tell_clients_address(Mono now);
+  void report_client_address(Mono now);
   void say_hello(NodeId peer, Index silent_ms, NodeId about = {});
   bool is_being_admitted() const;
   bool contradicts_commit(const wire::PeerContact& known) const;
@@ -93,7 +93,7 @@ class Contacts {
   void report_foreign_nodes();
   void update_addresses();
   void look_for_move(const raft::Member& member, const wire::PeerContact& contact, Mono now);
-  void tell_moved(NodeId peer);
+  void notify_moved(NodeId peer);
   void was_moved(const wire::PeerEnvelope& envelope, Mono now);
 
   NodeState& node_;
@@ -115,7 +115,7 @@ class Contacts {
     Mono heard;
   } witness_;  // see of_another_history()
   Mono bind_at_ = Mono::never();
-  Mono tell_at_;  // when to report this node's client address to the leader
+  Mono report_address_at_;  // when to report this node's client address to the leader
 };
 
 }  // namespace raftcs::server

@@ -84,7 +84,7 @@ void Eligibility::asked(NodeId by, const std::vector<raft::Message>& messages) {
                       node_.identity.node, node_.identity.incarnation});
 }
 
-void Eligibility::told_of_other_disk() {
+void Eligibility::other_disk_reported() {
   if (std::exchange(other_disk_, true)) return;
   update();
 }

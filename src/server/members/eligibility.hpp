@@ -24,7 +24,7 @@ class Eligibility {
   // Removes the messages that only a voter may answer, if this node may not vote.
   void filter(std::vector<raft::Message>* messages) const;
   // A member knows this node's id with another incarnation.
-  void told_of_other_disk();
+  void other_disk_reported();
   // A member knows this incarnation, so this node has lost no vote or acknowledged entry.
   void vouched_for();
 

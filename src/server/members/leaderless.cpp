@@ -7,7 +7,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kTellAfterNs = 10 * kNsPerSecond;  // the delay doubles with each warning
+constexpr DurationNs kWarnAfterNs = 10 * kNsPerSecond;  // the delay doubles with each warning
 
 }  // namespace
 
@@ -15,19 +15,19 @@ void Leaderless::tick(Mono now) {
   look_at_ = now + node_.options.election_timeout_ns / 2;
   if (node_.view.leader || node_.stopping || !standing_.takes_frames() || node_.self() == nullptr) {
     since_ = now;
-    tell_after_ = kTellAfterNs;
+    warn_after_ = kWarnAfterNs;
     if (!node_.has(Trouble::leaderless)) return;
     node_.set(Trouble::leaderless);
     return node_.update_health();
   }
   contacts_.look_elsewhere(now);
   for (const auto& [id, address] : contacts_.peers()) contacts_.greet(id, now);
-  if (now - since_ >= std::max(tell_after_, kTellAfterNs)) tell(now);
+  if (now - since_ >= std::max(warn_after_, kWarnAfterNs)) tell(now);
 }
 
 void Leaderless::tell(Mono now) {
   const DurationNs alone = now - since_;
-  tell_after_ = 2 * alone;
+  warn_after_ = 2 * alone;
   std::string silent;
   for (const auto& [id, address] : contacts_.peers()) {
     if (contacts_.is_heard(id, now)) continue;

@@ -31,7 +31,7 @@ class Leaderless {
   Contacts& contacts_;
   Mono since_;  // when this node last had a leader
   Mono look_at_;
-  DurationNs tell_after_ = 0;  // leaderless time at which the next warning is due
+  DurationNs warn_after_ = 0;  // leaderless time at which the next warning is due
 };
 
 }  // namespace raftcs::server

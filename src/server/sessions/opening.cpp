@@ -148,7 +148,7 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
     m.capabilities.emplace_back(kKeyCapability, name);
     std::sort(m.capabilities.begin(), m.capabilities.end());
   }
-  if (Session* known = sessions_.find_proof(m.proof)) return create_known(c, m, *known, now);
+  if (Session* known = sessions_.find_by_secret(m.proof)) return create_known(c, m, *known, now);
   if (const Status allowed = revocation_.admit_opening(m.capabilities, c.key); !allowed.is_ok())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid, allowed.text());
   if (is_log_full(now)) return reject_log_full({c.id, m.channel, m.nonce});

@@ -19,7 +19,7 @@ Session* SessionTable::find_id(const Uuid& id) {
   return it == by_id_.end() ? nullptr : find(it->second);
 }
 
-Session* SessionTable::find_proof(const Uuid& proof) {
+Session* SessionTable::find_by_secret(const Uuid& proof) {
   const auto it = by_proof_.find(proof);
   return it == by_proof_.end() ? nullptr : find(it->second);
 }

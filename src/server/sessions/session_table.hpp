@@ -91,7 +91,7 @@ class SessionTable {
 
   Session* find(SessionNum num);  // returns null if the session has ended
   Session* find_id(const Uuid& id);
-  Session* find_proof(const Uuid& proof);
+  Session* find_by_secret(const Uuid& proof);
   // Returns the session bound to the channel. If there is none, notifies the client and returns
   // null.
   Session* on(Connection& c, wire::Channel channel);

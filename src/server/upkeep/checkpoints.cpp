@@ -188,16 +188,16 @@ void Checkpoints::warn_of_replay() const {
 void Checkpoints::pause(Mono now) {
   if (paused_at_ && now - *paused_at_ < kCheckpointPollNs) return;
   paused_at_ = now;
-  tell_leader(kPauseCommands, now);
+  notify_leader(kPauseCommands, now);
 }
 
 void Checkpoints::resume(Mono now) {
   if (!paused_at_ || is_last_) return;
   paused_at_.reset();
-  tell_leader(kResumeCommands, now);
+  notify_leader(kResumeCommands, now);
 }
 
-void Checkpoints::tell_leader(const char* text, Mono now) {
+void Checkpoints::notify_leader(const char* text, Mono now) {
   const wire::PeerContact contact{node_.own.peer_address, wire::ContactReason::save_lags, Index(),
                                   text};
   if (node_.leads())

@@ -44,7 +44,7 @@ class Checkpoints {
   void warn_of_replay() const;
   void pause(Mono now);
   void resume(Mono now);
-  void tell_leader(const char* text, Mono now);
+  void notify_leader(const char* text, Mono now);
   void finish(const Status& status, const raft::SnapshotMeta& snapshot, Mono now);
 
   NodeState& node_;

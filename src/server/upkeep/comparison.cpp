@@ -104,7 +104,7 @@ void Comparison::tick(Mono now) {
     check_.reset();
   }
   if (!node_.serving() || node_.raft.membership().members.size() < 2) return;
-  tell_equal();
+  report_equal();
   if (complete_ && node_.applied == checked_ && !is_awaited()) return;
   complete_ = false;
   checked_ = node_.applied;
@@ -202,7 +202,7 @@ void Comparison::conclude(CheckVerdict verdict, Mono now) {
   if (verdict.wrong.empty() && verdict_.wrong.empty()) {
     verdict_ = verdict;
     if (check_) equal_ = check_->majority();
-    return tell_equal();
+    return report_equal();
   }
   equal_.reset();
   wire::PeerCheck told;
@@ -228,7 +228,7 @@ bool Comparison::is_awaited() const {
 }
 
 // Reports agreement to this node and to the members that may have a plugin file on trial.
-void Comparison::tell_equal() {
+void Comparison::report_equal() {
   if (!equal_) return;
   are_equal(*equal_);
   wire::PeerCheck told;

@@ -44,7 +44,7 @@ class Comparison {
   void answered_late(NodeId from, const wire::ReplicaHash& hash, Mono now);
   void conclude(CheckVerdict verdict, Mono now);
   bool is_awaited() const;
-  void tell_equal();
+  void report_equal();
   void are_equal(const wire::ReplicaHash& states);
   std::string in_service(const CheckVerdict& verdict) const;
   void take_verdict(const CheckVerdict& verdict, Mono now);

@@ -30,7 +30,7 @@ class Snapshots {
   Mono again_at() const { return again_at_; }
   void forget_again() { again_at_ = Mono::never(); }
 
-  void log_begins_anew() { log_bytes_before_ = 0; }
+  void log_restarted() { log_bytes_before_ = 0; }
   uint64_t log_bytes_since() const;
   void found_at_start(const raft::SnapshotMeta& snapshot) { bytes_ = snapshot.size; }
   uint64_t bytes() const { return bytes_; }  // size of the newest snapshot

@@ -29,7 +29,7 @@ TEST(Repeats, AnEventCountsAsNewAfterTenQuietMinutes) {  // kForgottenNs
   EXPECT_EQ(repeats.tell("a", "a cannot", at(599 + 600)), "a cannot");
 }
 
-TEST(Repeats, AtMost64EventsAreTracked) {  // kToldMax
+TEST(Repeats, AtMost64EventsAreTracked) {  // kLoggedKeysMax
   Repeats repeats;
   for (int i = 0; i < 64; ++i) EXPECT_NE(repeats.tell(std::to_string(i), "x", at(0)), "");
   EXPECT_EQ(repeats.tell("another", "x", at(9)), "");

@@ -97,8 +97,8 @@ TEST(AddressChanges, ANodeUpdatesItsOwnAddressOnceAPeerConfirmsTheMove) {
   AddressChanges moves(NodeId(1), kOwn, kTimeoutNs);
   raft::Membership m = two();
   EXPECT_FALSE(moves.correct(&m));
-  EXPECT_TRUE(moves.was_told());
-  EXPECT_FALSE(moves.was_told());
+  EXPECT_TRUE(moves.move_reported());
+  EXPECT_FALSE(moves.move_reported());
   EXPECT_TRUE(moves.correct(&m));
   EXPECT_EQ(m.members[0].client_address, kOwn.client_address);
   m.members.pop_back();  // a single member needs no confirmation
@@ -129,7 +129,7 @@ TEST(AddressChanges,
     EXPECT_EQ(moves.own(), kOwn) << "it is not known yet";
   }
   moves.all_peers_silent(kTurnNs, start + 5 * kTurnNs);
-  EXPECT_TRUE(moves.was_told());
+  EXPECT_TRUE(moves.move_reported());
   EXPECT_EQ(moves.own(), kNew);
   EXPECT_EQ(moves.says(), kNew);
   raft::Membership m = two();
@@ -211,7 +211,7 @@ TEST(AddressChanges, AllFindOneAnotherWheneverTheyStart) {
   }
 }
 
-TEST(Leaderless, HealthNamesTheUnreachableMembers) {  // kTellAfterNs
+TEST(Leaderless, HealthNamesTheUnreachableMembers) {  // kWarnAfterNs
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t last = leader % 3 + 1;

@@ -38,13 +38,13 @@ TEST(SessionTable, AnErasedSessionIsRemovedFromAllIndexes) {
   const Uuid id = s.id, proof = s.proof;
   t.sessions.bind(t.clients.at(7), 1, s);
   EXPECT_EQ(t.sessions.find_id(id), &s);
-  EXPECT_EQ(t.sessions.find_proof(proof), &s);
+  EXPECT_EQ(t.sessions.find_by_secret(proof), &s);
   t.sessions.drop_binding(s, wire::CloseReason::expired);
   t.sessions.erase(s);
   EXPECT_EQ(t.sessions.size(), 0u);
   EXPECT_EQ(t.sessions.find(SessionNum(1)), nullptr);
   EXPECT_EQ(t.sessions.find_id(id), nullptr);
-  EXPECT_EQ(t.sessions.find_proof(proof), nullptr);
+  EXPECT_EQ(t.sessions.find_by_secret(proof), nullptr);
   EXPECT_EQ(t.sessions.on(t.clients.at(7), 1), nullptr);
 }
 

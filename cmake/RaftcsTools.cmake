@@ -1,9 +1,9 @@
 # The command-line programs. They use only the C API, so they link only libraftcs.so.
-# rcs_tool(NAME COMPONENT [TARGET]) builds the program in src/tools/NAME. The target name raftcs
+# rcs_tool(NAME FOLDER COMPONENT [TARGET]) builds the program in src/FOLDER. The target name raftcs
 # belongs to the library, so that program's target is raftcs-cli. Shared code is compiled once.
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/tools/common/*.cpp)
 add_library(rcs_tools_common STATIC ${common})
-target_include_directories(rcs_tools_common PUBLIC ${PROJECT_SOURCE_DIR}/src/tools)
+target_include_directories(rcs_tools_common PUBLIC ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(rcs_tools_common PUBLIC raftcs rcs_flags Threads::Threads)
 # spdlog brings fmt. The shared code uses only its headers, so that no program has to load it.
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog>=1.10)
@@ -12,12 +12,12 @@ target_compile_options(rcs_tools_common PRIVATE ${SPDLOG_CFLAGS_OTHER} -DFMT_HEA
 rcs_unity(rcs_tools_common)
 # Relative paths let the programs find the library and the plugins under any prefix.
 file(RELATIVE_PATH library_from_bin ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
-function(rcs_tool name component)
+function(rcs_tool name folder component)
   set(target ${name})
-  if(ARGC GREATER 2)
-    set(target ${ARGV2})
+  if(ARGC GREATER 3)
+    set(target ${ARGV3})
   endif()
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/tools/${name}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
   add_executable(${target} ${sources})
   target_link_libraries(${target} PRIVATE rcs_tools_common)
   rcs_unity(${target})
@@ -28,7 +28,7 @@ function(rcs_tool name component)
     install(TARGETS ${target} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${component})
   endif()
 endfunction()
-rcs_tool(raftcs-server server)
+rcs_tool(raftcs-server daemon/server server)
 # Memory allocation for the programs that hold state. Without jemalloc they behave the same, but are
 # up to a quarter slower. Sanitizers bring their own allocator.
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
@@ -36,24 +36,24 @@ function(rcs_daemon target)
   if(RAFTCS_SANITIZE OR NOT JEMALLOC_FOUND)
     target_compile_definitions(${target} PRIVATE RAFTCS_WITHOUT_JEMALLOC)
   else()
-    target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/daemon/malloc_conf.cpp
-      ${PROJECT_SOURCE_DIR}/src/tools/daemon/huge_pages.cpp)
+    target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src/daemon/process/malloc_conf.cpp
+      ${PROJECT_SOURCE_DIR}/src/daemon/process/huge_pages.cpp)
     target_link_libraries(${target} PRIVATE PkgConfig::JEMALLOC)
   endif()
 endfunction()
 function(rcs_cache_pid target)
   if(NOT RAFTCS_SANITIZE)
-    target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/daemon/cached_pid.cpp)
+    target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src/daemon/process/cached_pid.cpp)
   endif()
 endfunction()
-set_source_files_properties(${PROJECT_SOURCE_DIR}/src/tools/daemon/cached_pid.cpp PROPERTIES
+set_source_files_properties(${PROJECT_SOURCE_DIR}/src/daemon/process/cached_pid.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 rcs_daemon(raftcs-server)
 rcs_cache_pid(raftcs-server)
 target_link_libraries(raftcs-server PRIVATE PkgConfig::SPDLOG)
 target_compile_definitions(raftcs-server PRIVATE
   RAFTCS_PLUGINS_FROM_BIN="${library_from_bin}/raftcs/plugins")
-rcs_tool(raftcs tools raftcs-cli)
+rcs_tool(raftcs cli tools raftcs-cli)
 pkg_check_modules(LIBEDIT REQUIRED IMPORTED_TARGET libedit)
 target_link_libraries(raftcs-cli PRIVATE PkgConfig::LIBEDIT)
 # A second batch would parse CLI11 again. Whoever has chosen smaller batches is short of memory.
@@ -67,7 +67,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
   target_compile_options(raftcs-server PRIVATE -O1)
 endif()
 # Embeds the project templates of `raftcs new` as ProjectFile initializers.
-set(projects ${PROJECT_SOURCE_DIR}/src/tools/raftcs/develop/projects)
+set(projects ${PROJECT_SOURCE_DIR}/src/cli/develop/projects)
 file(GLOB_RECURSE project_files RELATIVE ${projects} CONFIGURE_DEPENDS ${projects}/*.in)
 set(project_texts "")
 foreach(path ${project_files})
@@ -81,7 +81,7 @@ configure_file(${projects}/../project_files.cpp.in
 target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp)
 # In one batch, two local names of the queue commands would clash with those of the kv commands.
 if(RAFTCS_UNITY)
-  set(queue_commands ${PROJECT_SOURCE_DIR}/src/tools/raftcs/queue/queue.cpp)
+  set(queue_commands ${PROJECT_SOURCE_DIR}/src/cli/queue/queue.cpp)
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/queue_commands.cpp CONTENT [[
 #define finish finish_queue_command
 #define add_reads add_queue_reads
@@ -98,31 +98,31 @@ find_path(RAFTCS_SQLITE_INCLUDE sqlite3.h)
 if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
   target_include_directories(raftcs-cli SYSTEM PRIVATE ${RAFTCS_SQLITE_INCLUDE})
   target_link_libraries(raftcs-cli PRIVATE ${RAFTCS_SQLITE_STATIC} ${CMAKE_DL_LIBS} m)
-  set(not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/without_sqlite.cpp)
+  set(not_compiled ${PROJECT_SOURCE_DIR}/src/cli/sql/without_sqlite.cpp)
 else()
   target_compile_definitions(raftcs-cli PRIVATE RAFTCS_WITHOUT_SQLITE)
-  file(GLOB not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/*/sqlite_*.cpp)
+  file(GLOB not_compiled ${PROJECT_SOURCE_DIR}/src/cli/*/sqlite_*.cpp)
 endif()
 set_source_files_properties(${not_compiled} PROPERTIES HEADER_FILE_ONLY ON)
 if(RAFTCS_BENCH OR RAFTCS_TESTS)
-  rcs_tool(raftcs-bench tools)
+  rcs_tool(raftcs-bench tools/raftcs-bench tools)
 endif()
-rcs_tool(raftcs-plugin-check development)
+rcs_tool(raftcs-plugin-check tools/raftcs-plugin-check development)
 # This file defines libc functions that a hardened build declares inline.
 set_source_files_properties(src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)
-rcs_tool(raftcs-plugin-host server)
+rcs_tool(raftcs-plugin-host daemon/plugin_host server)
 rcs_daemon(raftcs-plugin-host)
 # The HTTP gateway needs OpenSSL for token digests and TLS, and is not built without it.
 find_package(OpenSSL)
 if(OPENSSL_FOUND)
-  rcs_tool(raftcs-gateway gateway)
+  rcs_tool(raftcs-gateway gateway gateway)
   rcs_daemon(raftcs-gateway)
   rcs_cache_pid(raftcs-gateway)
   set(openapi ${PROJECT_SOURCE_DIR}/docs/use/openapi.yaml)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi})
   file(READ ${openapi} RAFTCS_OPENAPI)
-  configure_file(${PROJECT_SOURCE_DIR}/src/tools/raftcs-gateway/description.cpp.in
+  configure_file(${PROJECT_SOURCE_DIR}/src/gateway/description.cpp.in
     ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp @ONLY)
   target_sources(raftcs-gateway PRIVATE ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp)
   target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto PkgConfig::TOML)
@@ -131,7 +131,7 @@ if(OPENSSL_FOUND)
     json_values
     kv_requests message origin outcome routing sql_exchange tokens)
   list(TRANSFORM RAFTCS_GATEWAY_VALUES
-    REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/src/tools/raftcs-gateway/\\1.cpp")
+    REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/src/gateway/\\1.cpp")
   set_source_files_properties(${RAFTCS_GATEWAY_VALUES} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   rcs_precompile(raftcs-gateway <CLI/CLI.hpp> <nlohmann/json.hpp> <boost/asio.hpp>
     <boost/asio/ssl.hpp> <boost/beast/http.hpp>)

@@ -116,11 +116,11 @@ if(TARGET rcs_tools_common)
                csv/csv_cells csv/csv_file csv/csv_numbers csv/text_encoding
                table/csv_values table/json_records table/row_repeats
                sql/sql_output sql/statements table/index_builds)
-    target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/${name}.cpp)
+    target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/${name}.cpp)
   endforeach()
   if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
-    target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/sqlite_file.cpp
-      ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/sqlite_contents.cpp)
+    target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/sql/sqlite_file.cpp
+      ${PROJECT_SOURCE_DIR}/src/cli/sql/sqlite_contents.cpp)
     target_link_libraries(unit_tools PRIVATE ${RAFTCS_SQLITE_STATIC} ${CMAKE_DL_LIBS} m)
   else()
     set_source_files_properties(unit/tools/sqlite_contents_test.cpp PROPERTIES HEADER_FILE_ONLY ON)

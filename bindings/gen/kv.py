@@ -259,5 +259,5 @@ OUTPUTS = (
     ("bindings/java/src/org/raftcs/KvCommand.java", make_java),
     ("bindings/python/raftcs/_kv_commands.py", make_python),
     ("include/raftcs_kv_codes.h", make_c),
-    ("src/tools/raftcs-gateway/kv_commands.hpp", make_cpp),
+    ("src/gateway/kv_commands.hpp", make_cpp),
 )

@@ -25,14 +25,15 @@ FROZEN = ('tests/abi/frozen/', 'tests/released/')
 SKIPPED = ('.git', 'build', 'node_modules', '__pycache__')
 CPP = ('.c', '.h', '.cpp', '.hpp')
 TOGETHER_MAX = 200
-APART = {'tools': 3, 'net': 2}  # programs; <linux/tcp.h> and <netinet/tcp.h> exclude each other
+# Programs; and <linux/tcp.h> and <netinet/tcp.h> exclude each other.
+APART = {'cli': 2, 'gateway': 2, 'daemon': 3, 'tools': 3, 'net': 2}
 ALONE = ('plugins/sql/two_engines.cpp', 'plugins/sql/regexp.cpp')  # use names of others
 # These look only at the file that is named to them, not at those that it includes.
 OF_MAIN_FILE = ('clang-analyzer-*', '-clang-analyzer-security.insecureAPI.Deprecated*',
                 'misc-unused-using-decls', 'misc-unused-alias-decls')
 # Steps for each function, as in clang's shallow mode: a third of the usual, in half the time.
 ANALYZER_BUDGET = ('-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=75000')
-INCLUDES = ('src', 'include', '.', 'tests', 'src/tools', 'plugins', 'bindings/cpp')
+INCLUDES = ('src', 'include', '.', 'tests', 'plugins', 'bindings/cpp')
 TYPED = ('bindings/python/raftcs',)
 # Macros of GoogleTest; headers that come with Node.js, a JDK and Python.
 UNTIDIED = ('tests/', 'bindings/node/', 'bindings/java/', 'bindings/python/')

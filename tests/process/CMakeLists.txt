@@ -57,7 +57,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     set_target_properties(late_main PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
       C_VISIBILITY_PRESET default)
     target_link_libraries(late_main PRIVATE ${CMAKE_DL_LIBS})
-    foreach(program raftcs-server raftcs-plugin-host)  # as src/tools/daemon/malloc_conf.cpp has it
+    foreach(program raftcs-server raftcs-plugin-host)  # as src/daemon/process/malloc_conf.cpp has it
       if(TARGET ${program})
         add_test(NAME memory_of_${program} COMMAND ${CMAKE_COMMAND} -E env
           MALLOC_CONF=stats_print:true $<TARGET_FILE:${program}> --version)

@@ -37,30 +37,33 @@ THREAD_FILES = re.compile(r'src/client/runtime[^/]*$|src/storage/snapshot_files\
                           r'|src/isolated/(serve_queries|(reply|query)_channels?)\.[ch]pp$')
 THREAD_HEADERS = {'thread', 'mutex', 'condition_variable', 'shared_mutex', 'future', 'semaphore',
                   'latch', 'barrier', 'stop_token', 'pthread.h'}
+# The programs use only the public headers.
+PROGRAM_FOLDERS = ('cli', 'daemon', 'gateway', 'tools')
+PROGRAMS = tuple(f'src/{folder}/' for folder in PROGRAM_FOLDERS)
 # Header pattern, where it may be included, its name for people.
 FENCES = [
     (re.compile(r'^zmq'), ('src/net/',), 'ZeroMQ'),
     (re.compile(r'^msgpack'), ('src/wire/', 'src/tools/common/msgpack.cpp'), 'msgpack'),
     (re.compile(r'^boost/dll'), ('src/plugin/',), 'Boost.DLL'),
     (re.compile(r'^boost/(asio|beast(?!/core/detail/base64))'),
-     ('src/http/', 'src/tools/raftcs-gateway/'), 'Boost.Beast'),
-    (re.compile(r'^nlohmann/'), ('src/server/', 'src/tools/'), 'nlohmann-json'),
-    (re.compile(r'^toml\+\+|^toml'), ('src/config/', 'src/tools/raftcs-gateway/settings_file.cpp'),
+     ('src/http/', 'src/gateway/'), 'Boost.Beast'),
+    (re.compile(r'^nlohmann/'), ('src/server/', *PROGRAMS), 'nlohmann-json'),
+    (re.compile(r'^toml\+\+|^toml'), ('src/config/', 'src/gateway/settings_file.cpp'),
      'toml++'),
-    (re.compile(r'^(spdlog|fmt|CLI)/'), ('src/tools/',), 'spdlog, fmt and CLI11'),
+    (re.compile(r'^(spdlog|fmt|CLI)/'), PROGRAMS, 'spdlog, fmt and CLI11'),
 ]
 PURE = ('src/base/', 'src/raft/', 'src/rsm/', 'src/wire/', 'src/config/', 'src/storage/')
 # Token pattern, folders of src/ where it is fine, sentence.
 TOKENS = [
     (re.compile(r'\b(steady_clock|system_clock|high_resolution_clock|clock_gettime|gettimeofday)\b'
                 r'|\btime\s*\(\s*(NULL|nullptr|0)\s*\)'),
-     ('src/sys/', 'src/tools/'), 'clocks belong to src/sys'),
+     ('src/sys/', *PROGRAMS), 'clocks belong to src/sys'),
     (re.compile(r'\b(std::rand|srand|random_device|rand|drand48|mt19937(_64)?)\b\s*[({;]'),
-     ('src/sys/', 'src/tools/'), 'random numbers come from sys/random.hpp or base/prng.hpp'),
+     ('src/sys/', *PROGRAMS), 'random numbers come from sys/random.hpp or base/prng.hpp'),
     (re.compile(r'\b(?:std::)?(?:exit|_exit|_Exit|quick_exit|abort|terminate)\s*\('),
-     ('src/tools/',), 'a library does not end its process'),
+     PROGRAMS, 'a library does not end its process'),
     (re.compile(r'\b(?:std::)?(?:printf|fprintf|puts|fputs|putchar|perror)\s*\(|\bstd::(cout|cerr)\b'),
-     ('src/tools/',), 'a library does not print'),
+     PROGRAMS, 'a library does not print'),
 ]
 # The core knows no service by name: types declare capabilities instead.
 CORE = tuple(f'src/{folder}/' for folder in ('rsm', 'server', 'raft', 'wire', 'plugin', 'isolated',
@@ -165,18 +168,18 @@ class Checker:
             for pattern, where, people in FENCES:
                 if pattern.search(header) and not name.startswith(where):
                     self.say(name, number, f'{people} is included in {", ".join(where)} only')
-            if header in THREAD_HEADERS and folder not in THREAD_FOLDERS + ('tools',) \
+            if header in THREAD_HEADERS and folder not in THREAD_FOLDERS + PROGRAM_FOLDERS \
                     and not THREAD_FILES.search(name):
                 self.say(name, number, f'<{header}>: threads belong to '
                          f'{", ".join(THREAD_FOLDERS)} and src/client/runtime*')
 
     def check_folder(self, name, number, folder, header):
         target = header.split('/')[0] if '/' in header else ''
-        if folder == 'tools':
+        if folder in PROGRAM_FOLDERS:
             if target in self.rules:
                 self.say(name, number, f'tools use raftcs.h, not {header}')
-        elif target == 'tools' or (target in self.rules and
-                                   target not in self.rules.get(folder, {folder})):
+        elif target in PROGRAM_FOLDERS or (target in self.rules and
+                                           target not in self.rules.get(folder, {folder})):
             self.say(name, number, f'src/{folder} may not include {header} (CMakeLists.txt)')
         elif not target and not header.startswith('raftcs'):
             self.say(name, number, f'write the folder: "{folder}/{header}"')
@@ -317,7 +320,7 @@ def proven(root, names):
         if name.startswith('src/') and name.endswith('.cpp'):
             own = name[len('src/'):-len('.cpp')] + '.hpp'
             first = re.search(r'^\s*#\s*include\s*[<"]([^">]+)', read(root, name), re.M)
-            if first and first.group(1).removeprefix('tools/') == own.removeprefix('tools/'):
+            if first and first.group(1) == own:
                 out.add('src/' + own)
     return out
 
@@ -337,7 +340,6 @@ def check_headers(root):
             command = [compiler, '-std=c++20', '-x', 'c++']
         command += ['-Wall', '-Wextra', WERROR, '-fsyntax-only', '-DMSGPACK_NO_BOOST',
                     '-I' + os.path.join(root, 'src'), '-I' + os.path.join(root, 'include'),
-                    '-I' + os.path.join(root, 'src', 'tools'),
                     '-I' + os.path.join(root, 'bindings', 'cpp'), '-']
         include = os.path.relpath(os.path.join(root, name), root)
         source = f'#include "{os.path.join(os.path.abspath(root), include)}"\n'

@@ -1,12 +1,12 @@
 // api.cpp: see api.hpp.
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <ctime>
 
-#include "common/connection_monitor.hpp"
+#include "tools/common/connection_monitor.hpp"
 #include "raftcs_detail/byte_order_mark.hpp"
 
 namespace tools {

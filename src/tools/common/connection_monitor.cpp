@@ -1,5 +1,5 @@
 // connection_monitor.cpp: probes the endpoints with the verb "status" while a client waits.
-#include "common/connection_monitor.hpp"
+#include "tools/common/connection_monitor.hpp"
 
 #include <arpa/inet.h>
 
@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

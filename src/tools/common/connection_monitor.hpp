@@ -14,8 +14,8 @@
 #include <thread>
 #include <vector>
 
-#include "common/no_answer.hpp"
 #include "raftcs.hpp"
+#include "tools/common/no_answer.hpp"
 
 namespace tools {
 

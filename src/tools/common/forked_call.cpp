@@ -1,5 +1,5 @@
 // forked_call.cpp: see forked_call.hpp.
-#include "common/forked_call.hpp"
+#include "tools/common/forked_call.hpp"
 
 #include <poll.h>
 #include <signal.h>
@@ -14,7 +14,7 @@
 #include <cstring>
 #include <new>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

@@ -1,5 +1,5 @@
 // json_input.cpp: see json_input.hpp.
-#include "common/json_input.hpp"
+#include "tools/common/json_input.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -1,15 +1,15 @@
 // methods.cpp: see methods.hpp.
-#include "common/methods.hpp"
+#include "tools/common/methods.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
-#include "common/json_input.hpp"
-#include "common/msgpack.hpp"
-#include "common/packing.hpp"
-#include "common/payload.hpp"
-#include "common/text.hpp"
+#include "tools/common/json_input.hpp"
+#include "tools/common/msgpack.hpp"
+#include "tools/common/packing.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/text.hpp"
 
 namespace tools {
 

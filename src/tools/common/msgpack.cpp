@@ -1,6 +1,6 @@
 // msgpack.cpp: see msgpack.hpp and packing.hpp. To keep the build fast, no other file of the tools
 // includes msgpack-cxx.
-#include "common/msgpack.hpp"
+#include "tools/common/msgpack.hpp"
 
 #include <bit>
 #include <cmath>
@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/packing.hpp"
-#include "common/payload.hpp"
-#include "common/text.hpp"
+#include "tools/common/packing.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/text.hpp"
 
 namespace tools {
 

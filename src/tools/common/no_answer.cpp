@@ -1,5 +1,5 @@
 // no_answer.cpp: reads the cause from the JSON data of an admin call's timeout.
-#include "common/no_answer.hpp"
+#include "tools/common/no_answer.hpp"
 
 #include <nlohmann/json.hpp>
 

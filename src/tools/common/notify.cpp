@@ -1,5 +1,5 @@
 // notify.cpp: see notify.hpp.
-#include "common/notify.hpp"
+#include "tools/common/notify.hpp"
 
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -1,12 +1,12 @@
 // pairs.cpp: see pairs.hpp.
-#include "common/pairs.hpp"
+#include "tools/common/pairs.hpp"
 
 #include <algorithm>
 
-#include "common/api.hpp"
-#include "common/payload.hpp"
-#include "common/text.hpp"
 #include "raftcs_detail/byte_order_mark.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/text.hpp"
 
 namespace tools {
 

@@ -1,11 +1,11 @@
 // payload.cpp: see payload.hpp.
-#include "common/payload.hpp"
+#include "tools/common/payload.hpp"
 
 #include <boost/nowide/utf/utf.hpp>
 #include <nlohmann/json.hpp>
 
-#include "common/msgpack.hpp"
-#include "common/text.hpp"
+#include "tools/common/msgpack.hpp"
+#include "tools/common/text.hpp"
 
 namespace tools {
 

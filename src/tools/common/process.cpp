@@ -1,5 +1,5 @@
 // process.cpp: see process.hpp.
-#include "common/process.hpp"
+#include "tools/common/process.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

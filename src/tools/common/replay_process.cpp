@@ -1,11 +1,11 @@
 // replay_process.cpp: see replay_process.hpp.
-#include "common/replay_process.hpp"
+#include "tools/common/replay_process.hpp"
 
 #include <cstdio>
 
-#include "common/api.hpp"
-#include "common/forked_call.hpp"
-#include "common/payload.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/forked_call.hpp"
+#include "tools/common/payload.hpp"
 
 namespace tools {
 

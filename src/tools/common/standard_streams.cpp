@@ -1,5 +1,5 @@
 // standard_streams.cpp: see standard_streams.hpp.
-#include "common/standard_streams.hpp"
+#include "tools/common/standard_streams.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 // text.cpp: see text.hpp.
-#include "common/text.hpp"
+#include "tools/common/text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <unistd.h>
@@ -8,7 +8,7 @@
 #include <boost/beast/core/detail/base64.hpp>
 #include <cstdio>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

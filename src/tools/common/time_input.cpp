@@ -1,5 +1,5 @@
 // time_input.cpp: see time_input.hpp.
-#include "common/time_input.hpp"
+#include "tools/common/time_input.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,10 +1,10 @@
 // typed_watch.cpp: see typed_watch.hpp.
-#include "common/typed_watch.hpp"
+#include "tools/common/typed_watch.hpp"
 
 #include <utility>
 
-#include "common/msgpack.hpp"
 #include "raftcs_watch.h"
+#include "tools/common/msgpack.hpp"
 
 namespace tools {
 

@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
-#include "common/methods.hpp"
 #include "raftcs.hpp"
+#include "tools/common/methods.hpp"
 
 namespace tools {
 

@@ -1,16 +1,16 @@
 // value_input.cpp: see value_input.hpp.
-#include "common/value_input.hpp"
+#include "tools/common/value_input.hpp"
 
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
 #include <utility>
 
-#include "common/api.hpp"
-#include "common/json_input.hpp"
-#include "common/payload.hpp"
-#include "common/text.hpp"
-#include "common/time_input.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/json_input.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/text.hpp"
+#include "tools/common/time_input.hpp"
 
 namespace tools {
 

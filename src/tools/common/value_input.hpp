@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/methods.hpp"
+#include "tools/common/methods.hpp"
 
 namespace tools {
 

@@ -1,5 +1,5 @@
 // cluster.cpp: see cluster.hpp.
-#include "raftcs-bench/cluster.hpp"
+#include "tools/raftcs-bench/cluster.hpp"
 
 #include <unistd.h>
 
@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

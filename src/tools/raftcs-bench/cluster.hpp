@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/process.hpp"
+#include "tools/common/process.hpp"
 
 namespace tools {
 

@@ -14,11 +14,11 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "common/api.hpp"
-#include "common/text.hpp"
-#include "raftcs-bench/cluster.hpp"
-#include "raftcs-bench/histogram.hpp"
-#include "raftcs-bench/worker.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/text.hpp"
+#include "tools/raftcs-bench/cluster.hpp"
+#include "tools/raftcs-bench/histogram.hpp"
+#include "tools/raftcs-bench/worker.hpp"
 
 namespace tools {
 namespace {

@@ -1,5 +1,5 @@
 // payloads.cpp: see payloads.hpp. The statements of SQL are those of pgbench.
-#include "raftcs-bench/payloads.hpp"
+#include "tools/raftcs-bench/payloads.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -5,17 +5,17 @@
 // session with a single operation in flight uses the calls that wait.
 // An operation that fails is counted and its place rests for 10 ms: a generator that
 // hammers a cluster in trouble measures nothing.
-#include "raftcs-bench/worker.hpp"
+#include "tools/raftcs-bench/worker.hpp"
 
 #include <cstdio>
 #include <deque>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "common/api.hpp"
-#include "raftcs-bench/histogram.hpp"
-#include "raftcs-bench/payloads.hpp"
-#include "common/process.hpp"
+#include "tools/common/api.hpp"
+#include "tools/raftcs-bench/histogram.hpp"
+#include "tools/raftcs-bench/payloads.hpp"
+#include "tools/common/process.hpp"
 #include "raftcs_kv.hpp"
 
 namespace tools {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "raftcs-bench/workload.hpp"
+#include "tools/raftcs-bench/workload.hpp"
 
 namespace tools {
 

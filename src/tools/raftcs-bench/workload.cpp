@@ -1,12 +1,12 @@
 // workload.cpp: see workload.hpp.
-#include "raftcs-bench/workload.hpp"
+#include "tools/raftcs-bench/workload.hpp"
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iterator>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools {
 

@@ -6,10 +6,10 @@
 #include <initializer_list>
 #include <random>
 
-#include "common/methods.hpp"
-#include "common/msgpack.hpp"
-#include "common/payload.hpp"
 #include "scratch_directory.hpp"
+#include "tools/common/methods.hpp"
+#include "tools/common/msgpack.hpp"
+#include "tools/common/payload.hpp"
 
 namespace plugin_check {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "checks.hpp"
-#include "common/methods.hpp"
+#include "tools/common/methods.hpp"
 
 namespace plugin_check {
 

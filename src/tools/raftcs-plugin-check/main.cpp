@@ -16,11 +16,11 @@
 
 #include "calls.hpp"
 #include "checks.hpp"
-#include "common/forked_call.hpp"
-#include "common/api.hpp"
-#include "common/payload.hpp"
-#include "common/replay_process.hpp"
-#include "common/text.hpp"
+#include "tools/common/forked_call.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/replay_process.hpp"
+#include "tools/common/text.hpp"
 #include "raftcs.h"
 #include "table_checks.hpp"
 

@@ -13,10 +13,10 @@
 #include <set>
 
 #include "calls.hpp"
-#include "common/api.hpp"
-#include "common/msgpack.hpp"
-#include "common/payload.hpp"
 #include "raftcs_harness.h"
+#include "tools/common/api.hpp"
+#include "tools/common/msgpack.hpp"
+#include "tools/common/payload.hpp"
 
 namespace plugin_check {
 namespace {

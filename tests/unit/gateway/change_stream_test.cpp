@@ -1,11 +1,11 @@
 // change_stream_test.cpp: each change is sent once, whatever happens to sessions and readers.
-#include "raftcs-gateway/change_stream.hpp"
+#include "gateway/change_stream.hpp"
 
 #include <gtest/gtest.h>
 
-#include "common/msgpack.hpp"
 #include "packed.hpp"
 #include "requests.hpp"
+#include "tools/common/msgpack.hpp"
 
 namespace gateway::TEST_FILE {
 namespace {

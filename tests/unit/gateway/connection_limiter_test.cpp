@@ -1,5 +1,5 @@
 // connection_limiter_test.cpp: which connection is closed when a limit is reached.
-#include "raftcs-gateway/connection_limiter.hpp"
+#include "gateway/connection_limiter.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // kv_requests_test.cpp: translating HTTP requests into kv commands, and replies into responses.
-#include "raftcs-gateway/kv_requests.hpp"
+#include "gateway/kv_requests.hpp"
 
 #include <gtest/gtest.h>
 
-#include "common/msgpack.hpp"
 #include "packed.hpp"
 #include "requests.hpp"
+#include "tools/common/msgpack.hpp"
 
 namespace gateway::TEST_FILE {
 namespace {

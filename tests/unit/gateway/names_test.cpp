@@ -1,8 +1,8 @@
 // names_test.cpp: bearer tokens and idempotency keys.
 #include <gtest/gtest.h>
 
-#include "raftcs-gateway/idempotency.hpp"
-#include "raftcs-gateway/tokens.hpp"
+#include "gateway/idempotency.hpp"
+#include "gateway/tokens.hpp"
 #include "requests.hpp"
 
 namespace gateway::TEST_FILE {

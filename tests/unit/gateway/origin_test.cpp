@@ -1,5 +1,5 @@
 // origin_test.cpp: which origins and host names are accepted.
-#include "raftcs-gateway/origin.hpp"
+#include "gateway/origin.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // outcome_test.cpp: the HTTP response for each outcome, and which calls may be retried.
-#include "raftcs-gateway/outcome.hpp"
+#include "gateway/outcome.hpp"
 
 #include <gtest/gtest.h>
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <variant>
 
-#include "raftcs-gateway/json_values.hpp"
-#include "raftcs-gateway/message.hpp"
+#include "gateway/json_values.hpp"
+#include "gateway/message.hpp"
 
 namespace gateway {
 

@@ -1,5 +1,5 @@
 // routing_test.cpp: parsing request targets, and the errors for invalid ones.
-#include "raftcs-gateway/routing.hpp"
+#include "gateway/routing.hpp"
 
 #include <gtest/gtest.h>
 

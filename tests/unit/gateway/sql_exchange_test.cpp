@@ -1,14 +1,14 @@
 // sql_exchange_test.cpp: SQL from JSON to JSON.
-#include "raftcs-gateway/sql_exchange.hpp"
+#include "gateway/sql_exchange.hpp"
 
 #include <gtest/gtest.h>
 
 #include <limits>
 
-#include "common/msgpack.hpp"
-#include "common/packing.hpp"
 #include "packed.hpp"
 #include "requests.hpp"
+#include "tools/common/msgpack.hpp"
+#include "tools/common/packing.hpp"
 
 namespace gateway::TEST_FILE {
 namespace {

@@ -1,5 +1,5 @@
 // token_sessions_test.cpp: which token gets which session, and when a session is closed.
-#include "raftcs-gateway/token_sessions.hpp"
+#include "gateway/token_sessions.hpp"
 
 #include <gtest/gtest.h>
 

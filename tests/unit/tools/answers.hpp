@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "raftcs/cluster/node_answer.hpp"
+#include "cli/cluster/node_answer.hpp"
 
 namespace tools {
 

@@ -1,5 +1,5 @@
 // The number of calls that a transfer keeps in flight, on a simulated link.
-#include "raftcs/call_limit.hpp"
+#include "cli/call_limit.hpp"
 
 #include <gtest/gtest.h>
 

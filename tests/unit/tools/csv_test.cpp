@@ -1,11 +1,11 @@
 // csv_test.cpp: reading CSV files as people and spreadsheets save them, and mapping them to tables.
 #include <gtest/gtest.h>
 
-#include "common/msgpack.hpp"
-#include "raftcs/csv/csv_file.hpp"
-#include "raftcs/csv/text_encoding.hpp"
-#include "raftcs/sql/csv_table.hpp"
-#include "raftcs/table/json_records.hpp"
+#include "cli/csv/csv_file.hpp"
+#include "cli/csv/text_encoding.hpp"
+#include "cli/sql/csv_table.hpp"
+#include "cli/table/json_records.hpp"
+#include "tools/common/msgpack.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

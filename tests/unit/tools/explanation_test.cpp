@@ -1,10 +1,10 @@
 // explanation_test.cpp: which cause `raftcs explain` names for what the servers answer.
-#include "raftcs/explain/explanation.hpp"
+#include "cli/explain/explanation.hpp"
 
 #include <gtest/gtest.h>
 
 #include "answers.hpp"
-#include "raftcs/explain/remedies.hpp"
+#include "cli/explain/remedies.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

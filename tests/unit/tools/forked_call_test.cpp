@@ -1,5 +1,5 @@
 // Running code that may crash or hang in a child process, and reporting how and where it ended.
-#include "common/forked_call.hpp"
+#include "tools/common/forked_call.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

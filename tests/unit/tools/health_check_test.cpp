@@ -1,5 +1,5 @@
 // health_check_test.cpp: what `raftcs status --check` makes of what the servers answer.
-#include "raftcs/cluster/health_check.hpp"
+#include "cli/cluster/health_check.hpp"
 
 #include <gtest/gtest.h>
 

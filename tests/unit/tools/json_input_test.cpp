@@ -1,12 +1,12 @@
 // JSON from users: no rounded integers, and no cost beyond the size of the input.
-#include "common/json_input.hpp"
+#include "tools/common/json_input.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "common/methods.hpp"
-#include "common/msgpack.hpp"
+#include "tools/common/methods.hpp"
+#include "tools/common/msgpack.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

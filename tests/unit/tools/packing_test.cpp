@@ -1,9 +1,9 @@
 // packing_test.cpp: pins the bytes that released tools wrote, because clusters store their digests.
-#include "common/packing.hpp"
+#include "tools/common/packing.hpp"
 
 #include <gtest/gtest.h>
 
-#include "common/text.hpp"
+#include "tools/common/text.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

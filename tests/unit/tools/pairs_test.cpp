@@ -1,9 +1,9 @@
 // pairs_test.cpp: files for `raftcs kv load` as they are saved, and what a dump writes.
-#include "common/pairs.hpp"
+#include "tools/common/pairs.hpp"
 
 #include <gtest/gtest.h>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

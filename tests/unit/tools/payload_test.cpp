@@ -1,12 +1,12 @@
 // How bytes are displayed: the output never contains terminal control sequences.
-#include "common/payload.hpp"
+#include "tools/common/payload.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string_view>
 
-#include "common/msgpack.hpp"
 #include "raftcs_msgpack.hpp"
+#include "tools/common/msgpack.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

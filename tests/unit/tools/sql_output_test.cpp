@@ -1,5 +1,5 @@
 // sql_output_test.cpp: rows as a table, as CSV and as JSON.
-#include "raftcs/sql/sql_output.hpp"
+#include "cli/sql/sql_output.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // sqlite_contents_test.cpp: which statements recreate an SQLite file, and in which order.
-#include "raftcs/sql/sqlite_contents.hpp"
+#include "cli/sql/sqlite_contents.hpp"
 
 #include <gtest/gtest.h>
 #include <sqlite3.h>
@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <map>
 
-#include "common/api.hpp"
+#include "tools/common/api.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

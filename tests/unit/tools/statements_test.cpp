@@ -1,5 +1,5 @@
 // statements_test.cpp: where SQL statements end, and which of them only read.
-#include "raftcs/sql/statements.hpp"
+#include "cli/sql/statements.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // supervised_command_test.cpp: the program that runs while a lock is held gets the signals meant
 // for it.
-#include "raftcs/process/supervised_command.hpp"
+#include "cli/process/supervised_command.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>

@@ -1,5 +1,5 @@
 // Terminal tables and base64.
-#include "common/text.hpp"
+#include "tools/common/text.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // value_input_test.cpp: values as other programs write them, in JSON and in CSV cells.
-#include "common/value_input.hpp"
+#include "tools/common/value_input.hpp"
 
 #include <gtest/gtest.h>
 
-#include "common/json_input.hpp"
-#include "common/time_input.hpp"
-#include "raftcs/table/csv_values.hpp"
+#include "cli/table/csv_values.hpp"
+#include "tools/common/json_input.hpp"
+#include "tools/common/time_input.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

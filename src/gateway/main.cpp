@@ -1,0 +1,219 @@
+// raftcs-gateway: an HTTP gateway to a cluster.
+//
+// One thread runs everything: the sockets and the events of libraftcs come into one loop. The only
+// line on stdout is "ready listen=ADDRESS:PORT"; scripts wait for it.
+//
+// Exit codes: 0 stopped by a signal, 1 could not start, 2 command line.
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include <boost/asio/signal_set.hpp>
+#include <boost/asio/ssl/context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <fstream>
+#include <optional>
+#include <string>
+
+#include "gateway/cluster.hpp"
+#include "gateway/gateway.hpp"
+#include "gateway/listener.hpp"
+#include "gateway/options.hpp"
+#include "tools/common/api.hpp"
+#include "tools/common/notify.hpp"
+#include "tools/common/payload.hpp"
+#include "tools/common/standard_streams.hpp"
+
+namespace {
+
+using gateway::Options;
+using tools::Failure;
+using TlsContext = boost::asio::ssl::context;
+
+constexpr size_t kConnectionsMax = 20'000;
+constexpr size_t kHeldBytesMax = 256 << 20;  // bodies and answers of all connections
+constexpr size_t kOtherDescriptors = 200;    // of the library; streams have their own share
+constexpr std::chrono::seconds kLastAnswers{5};
+constexpr std::chrono::milliseconds kLookForAnswers{20};
+
+void say(const std::string& sentence) {
+  std::fprintf(stderr, "raftcs-gateway: %s\n", tools::escape_controls(sentence).c_str());
+}
+
+// Raises the descriptor limit, which is low by default for the sake of select(), and returns how
+// many connections the process can have.
+size_t take_all_descriptors() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kOtherDescriptors;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+  const size_t all = limit.rlim_cur;
+  return std::min(kConnectionsMax, all > 4 * kOtherDescriptors ? all / 2 : all / 4);
+}
+
+void check_secret_file(const std::string& path) {
+  struct stat about {};
+  if (::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) &&
+      (about.st_mode & (S_IROTH | S_IWOTH)) != 0)
+    throw Failure(tools::kUsage, path +
+                                     " is secret, but every user on this machine may use it. "
+                                     "Give it to the gateway's user or group, and run: chmod o= " +
+                                     path);
+}
+
+std::optional<gateway::Tokens> read_tokens(const std::string& path) {
+  if (path.empty()) return std::nullopt;
+  check_secret_file(path);
+  std::ifstream file(path, std::ios::binary);
+  std::string text;
+  for (std::string line; std::getline(file, line);) text += line + '\n';
+  if (!file.eof()) throw Failure(tools::kUsage, "cannot read the tokens in " + path);
+  auto tokens = gateway::Tokens::parse(text);
+  if (const auto* wrong = std::get_if<std::string>(&tokens))
+    throw Failure(tools::kUsage, path + ": " + *wrong);
+  return std::get<gateway::Tokens>(std::move(tokens));
+}
+
+// A reload may revoke the last token, but a start without any is a mistake.
+std::optional<gateway::Tokens> read_first_tokens(const std::string& path) {
+  std::optional<gateway::Tokens> tokens = read_tokens(path);
+  if (tokens && tokens->empty())
+    throw Failure(tools::kUsage, path + ": it has no token, so every request would be refused");
+  return tokens;
+}
+
+gateway::Listener::Tls read_certificate(const Options& options) {
+  if (options.certificate.empty()) return nullptr;
+  check_secret_file(options.certificate_key);
+  auto tls = std::make_shared<TlsContext>(TlsContext::tls_server);
+  boost::system::error_code error;
+  tls->set_options(TlsContext::default_workarounds | TlsContext::no_tlsv1 | TlsContext::no_tlsv1_1);
+  tls->use_certificate_chain_file(options.certificate, error);
+  if (error)
+    throw Failure(tools::kUsage, "the certificate " + options.certificate + ": " + error.message());
+  tls->use_private_key_file(options.certificate_key, TlsContext::pem, error);
+  if (error)
+    throw Failure(tools::kUsage,
+                  "the certificate's key " + options.certificate_key + ": " + error.message());
+  return tls;
+}
+
+class Program {
+ public:
+  explicit Program(const Options& options)
+      : options_(options),
+        cluster_(io_, config_of(options), std::chrono::milliseconds{options.timeout_ms}),
+        gateway_(cluster_, read_first_tokens(options.tokens), options.names, options.user),
+        listener_(io_, listening_at(options), surroundings_, read_certificate(options)) {
+    wait_for_signal();
+  }
+
+  void run() {
+    if (options_.tokens.empty())
+      say("authentication is off: any local program may read and write. --tokens turns it on");
+    std::printf("ready listen=%s\n", listener_.address().c_str());
+    std::fflush(stdout);
+    (void)tools::notify_service_manager("READY=1");
+    for (;;) {
+      try {
+        io_.run();
+        return;
+      } catch (const std::exception& error) {  // out of memory: that one request is over
+        say(error.what());
+      }
+    }
+  }
+  // Exits without destructors, because streams and connections still refer to each other.
+  [[noreturn]] void leave() {
+    cluster_.close();
+    std::fflush(nullptr);
+    std::_Exit(tools::kDone);
+  }
+
+ private:
+  static raftcs::Config config_of(const Options& options) {
+    tools::use_keys(options.key, options.server_keys, options.stage);
+    tools::use_reads(options.reads);
+    return tools::client_config(tools::parse_endpoints(options.endpoints), options.timeout_ms);
+  }
+
+  void wait_for_signal() {
+    signals_.async_wait([this](const boost::system::error_code& error, int number) {
+      if (error) return;
+      if (number == SIGHUP)
+        read_files_again();
+      else
+        stop();
+      wait_for_signal();
+    });
+  }
+
+  // Certificates and tokens change while it serves. On failure the old ones stay in force.
+  void read_files_again() {
+    try {
+      std::optional<gateway::Tokens> tokens = read_tokens(options_.tokens);
+      listener_.set_tls(read_certificate(options_));
+      if (tokens && tokens->empty())
+        say(options_.tokens +
+            " has no token, so requests are refused until you add one and reload");
+      if (tokens) gateway_.set_tokens(std::move(*tokens));
+      gateway_.set_reload_failed(false);
+      say("tokens and certificate were reloaded");
+    } catch (const Failure& failure) {
+      gateway_.set_reload_failed(true);
+      say(std::string("nothing was changed: ") + failure.what());
+    }
+  }
+
+  // Finishes the requests in progress. A second signal stops at once.
+  void stop() {
+    if (surroundings_.is_ending) return io_.stop();
+    (void)tools::notify_service_manager("STOPPING=1");
+    listener_.stop();
+    stop_at_ = Clock::now() + kLastAnswers;
+    wait_for_answers();
+  }
+  void wait_for_answers() {
+    if (surroundings_.answering == 0 || Clock::now() >= stop_at_) return io_.stop();
+    last_answers_.expires_after(kLookForAnswers);
+    last_answers_.async_wait([this](const boost::system::error_code&) { wait_for_answers(); });
+  }
+
+  using Clock = std::chrono::steady_clock;
+
+  const Options options_;
+  boost::asio::io_context io_{1};
+  boost::asio::signal_set signals_{io_, SIGINT, SIGTERM, SIGHUP};
+  gateway::Cluster cluster_;
+  gateway::Gateway gateway_;
+  gateway::ConnectionLimiter crowd_{take_all_descriptors(), kHeldBytesMax};
+  gateway::Surroundings surroundings_{gateway_, crowd_};
+  gateway::Listener listener_;
+  boost::asio::steady_timer last_answers_{io_};
+  Clock::time_point stop_at_;
+};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  tools::occupy_standard_streams();
+  std::signal(SIGPIPE, SIG_IGN);
+  try {
+    Options options;
+    int exit_code = tools::kDone;
+    if (!gateway::parse_command_line(argc, argv, options, exit_code)) return exit_code;
+    Program program(options);
+    program.run();
+    program.leave();
+  } catch (const Failure& failure) {
+    say(failure.what());
+    return failure.exit_code();
+  } catch (const std::exception& error) {
+    say(error.what());
+    return tools::kFailed;
+  }
+}

@@ -5,7 +5,6 @@
 #include <cctype>
 
 #include "cli/csv/csv_numbers.hpp"
-#include "cli/sql/sql_output.hpp"
 #include "tools/common/text.hpp"
 
 namespace tools {
@@ -118,6 +117,13 @@ void require_default(const CsvColumn& column, bool has_default, const CsvOptions
                        (has_default ? ". Write the missing value, or give --empty-as-default if "
                                       "the cell means the default"
                                     : " and has no default. Write the missing value"));
+}
+
+bool looks_like_formula(std::string_view cell) {
+  // Skip leading apostrophes: such a cell is escaped again, so that it reads back unchanged.
+  cell.remove_prefix(std::min(cell.find_first_not_of('\''), cell.size()));
+  return !cell.empty() && std::string_view("=+-@\t\r").find(cell[0]) != std::string_view::npos &&
+         !is_decimal(cell);
 }
 
 }  // namespace tools

@@ -43,6 +43,9 @@ std::string cell_number(std::string_view text, NumberTarget target, const CsvCol
 // Refuses an empty cell where a value other than text is required, unless it gets the default.
 void require_default(const CsvColumn& column, bool has_default, const CsvOptions& options);
 
+// Returns whether a spreadsheet would evaluate the cell as a formula. Numbers are not formulas.
+bool looks_like_formula(std::string_view cell);
+
 bool is_any_word(std::string_view text, std::initializer_list<std::string_view> words);
 
 }  // namespace tools

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "cli/csv/csv_cells.hpp"
 #include "tools/common/payload.hpp"
 #include "tools/common/text.hpp"
 
@@ -85,13 +86,6 @@ std::optional<std::string> blob_of_literal(std::string_view text) {
   if (text.size() < 3 || (text[0] | 0x20) != 'x' || text[1] != '\'' || text.back() != '\'')
     return std::nullopt;
   return from_hex(text.substr(2, text.size() - 3));
-}
-
-bool looks_like_formula(std::string_view cell) {
-  // Skip leading apostrophes: such a cell is escaped again, so that it reads back unchanged.
-  cell.remove_prefix(std::min(cell.find_first_not_of('\''), cell.size()));
-  return !cell.empty() && std::string_view("=+-@\t\r").find(cell[0]) != std::string_view::npos &&
-         !is_decimal(cell);
 }
 
 SqlOutput::SqlOutput(const std::string& format, std::vector<std::string> columns)

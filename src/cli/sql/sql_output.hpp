@@ -31,9 +31,6 @@ class SqlOutput {
   std::vector<bool> are_numbers_;
 };
 
-// Returns whether a spreadsheet would evaluate the cell as a formula. Numbers are not formulas.
-bool looks_like_formula(std::string_view cell);
-
 // Decodes a literal such as X'00ff'. Returns nullopt for any other text.
 std::optional<std::string> blob_of_literal(std::string_view text);
 

@@ -25,7 +25,7 @@
 #include <string.h>
 
 #include "raftcs.h"
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 
 #ifdef __cplusplus
 extern "C" {

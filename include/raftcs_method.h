@@ -22,9 +22,9 @@
 #ifndef RAFTCS_METHOD_H
 #define RAFTCS_METHOD_H
 
+#include "raftcs_detail/value_abi.h"
 #include "raftcs_tables.h"
 #include "raftcs_value.h"
-#include "raftcs_value_abi.h"
 
 #ifdef __cplusplus
 extern "C" {

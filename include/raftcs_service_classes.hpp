@@ -21,8 +21,8 @@
 #include <utility>
 
 #include "raftcs_detail/call_encoding.hpp"
+#include "raftcs_detail/signatures.hpp"
 #include "raftcs_plugin.hpp"
-#include "raftcs_signatures.hpp"
 #include "raftcs_tables.h"
 
 namespace raftcs {

@@ -39,9 +39,9 @@
 #include <string_view>
 #include <utility>
 
+#include "raftcs_detail/sqlite_files.hpp"
+#include "raftcs_detail/sqlite_zone.hpp"
 #include "raftcs_plugin.hpp"
-#include "raftcs_sqlite_files.hpp"
-#include "raftcs_sqlite_zone.hpp"
 
 namespace raftcs_sm {
 

@@ -22,10 +22,10 @@
 #include <iterator>
 #include <vector>
 
+#include "raftcs_detail/table_copy.hpp"
+#include "raftcs_detail/table_declarations.hpp"
+#include "raftcs_detail/table_index.hpp"
 #include "raftcs_service_classes.hpp"
-#include "raftcs_table_copy.hpp"
-#include "raftcs_table_declarations.hpp"
-#include "raftcs_table_index.hpp"
 
 // Lists the tables and indexes of a service. Their names are stored.
 #define RAFTCS_TABLES(...)                                                        \

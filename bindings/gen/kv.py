@@ -213,7 +213,7 @@ def make_python() -> str:
 # ---- C and C++
 
 def make_c() -> str:
-    lines = ["/* raftcs_kv_codes.h: what the kv service answers when it refuses: `code` of",
+    lines = ["/* kv_codes.h: what the kv service answers when it refuses: `code` of",
              " * raftcs_kv_t.", " *", f" * {MADE} */", "#ifndef RAFTCS_KV_CODES_H",
              "#define RAFTCS_KV_CODES_H", "", "enum raftcs_kv_code {"]
     lines += [f"  RAFTCS_KV_CODE_{each.name.upper()} = {each.code}," for each in REFUSALS]
@@ -258,6 +258,6 @@ OUTPUTS = (
     ("bindings/java/src/org/raftcs/KvCode.java", make_java_codes),
     ("bindings/java/src/org/raftcs/KvCommand.java", make_java),
     ("bindings/python/raftcs/_kv_commands.py", make_python),
-    ("include/raftcs_kv_codes.h", make_c),
+    ("include/raftcs_detail/kv_codes.h", make_c),
     ("src/gateway/kv_commands.hpp", make_cpp),
 )

@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <limits>
 
-#include "../raftcs_value_codec.hpp"
+#include "value_codec.hpp"
 
 namespace raftcs::detail::typed {
 

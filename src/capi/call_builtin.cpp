@@ -4,7 +4,7 @@
 #include <array>
 #include <vector>
 
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 
 namespace raftcs::capi::builtin {
 

@@ -10,7 +10,7 @@
 #include "capi/handle.hpp"
 #include "kv/lock.hpp"
 #include "kv/watcher.hpp"
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 #include "sys/clock.hpp"
 
 struct raftcs_kv_recipe : raftcs::capi::Handle<0x657069636572766b> {  // "kvrecipe"

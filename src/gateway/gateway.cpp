@@ -11,7 +11,7 @@
 #include "gateway/method_call.hpp"
 #include "gateway/origin.hpp"
 #include "gateway/sql_exchange.hpp"
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 #include "tools/common/methods.hpp"
 
 namespace gateway {

@@ -8,7 +8,7 @@
 
 #include "gateway/json_values.hpp"
 #include "gateway/kv_commands.hpp"
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 
 namespace gateway {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 #include "wire/msgpack_in.hpp"
 #include "wire/msgpack_out.hpp"
 

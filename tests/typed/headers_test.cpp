@@ -2,7 +2,7 @@
 #include <iostream>
 #include <random>
 
-#include "raftcs_key_map.hpp"
+#include "raftcs_detail/key_map.hpp"
 #include "raftcs_service.hpp"
 
 namespace {

@@ -1,4 +1,4 @@
-// value_functions.cpp: the table of functions that each handle leads to (raftcs_value_abi.h).
+// value_functions.cpp: the table of functions that each handle leads to (value_abi.h).
 //
 // Each function converts its arguments, runs an operation, and keeps the first error in the pool.
 #include <cstring>

@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "raftcs_value_abi.h"
+#include "raftcs_detail/value_abi.h"
 #include "tables/c_values/gap_list.hpp"
 #include "tables/c_values/kept_strings.hpp"
 #include "tables/c_values/lent_strings.hpp"

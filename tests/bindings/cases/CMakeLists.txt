@@ -74,7 +74,7 @@ endif()
 if(RAFTCS_NODE AND NOT node_lacks)
   set(addon ${bindings}/node/build/raftcs.node)
   file(GLOB addon_sources CONFIGURE_DEPENDS ${bindings}/node/addon/*.[ch]
-    ${PROJECT_SOURCE_DIR}/include/*.h)
+    ${PROJECT_SOURCE_DIR}/include/*.h ${PROJECT_SOURCE_DIR}/include/raftcs_detail/*.h)
   add_custom_command(OUTPUT ${addon} VERBATIM COMMAND ${RAFTCS_NODE} ${bindings}/node/build.js
     DEPENDS ${bindings}/node/build.js ${addon_sources})
   add_custom_target(bindings_node_cases ALL DEPENDS ${addon})

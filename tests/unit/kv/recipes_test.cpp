@@ -8,7 +8,7 @@
 #include "kv/lock.hpp"
 #include "kv/watcher.hpp"
 #include "plugins/common/msgpack_lite.hpp"
-#include "raftcs_kv_codes.h"
+#include "raftcs_detail/kv_codes.h"
 
 namespace raftcs::kv::TEST_FILE {
 namespace {

@@ -1,4 +1,4 @@
-/* raftcs_value_abi.h: how the functions of raftcs_value.h reach the code that made a handle.
+/* value_abi.h: how the functions of raftcs_value.h reach the code that made a handle.
  *
  * Programs do not use this header. Each handle leads to a table of functions, so a plugin works
  * with its node's handles without linking a library. Entries are only added at the end.
@@ -6,7 +6,7 @@
 #ifndef RAFTCS_VALUE_ABI_H
 #define RAFTCS_VALUE_ABI_H
 
-#include "raftcs_value.h"
+#include "../raftcs_value.h"
 
 #ifdef __cplusplus
 extern "C" {

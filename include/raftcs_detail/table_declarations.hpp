@@ -1,4 +1,4 @@
-// raftcs_table_declarations.hpp: declares C++ types to the library, and finds what they would lose.
+// table_declarations.hpp: declares C++ types to the library, and finds what they would lose.
 //
 // Used by raftcs_table_service.hpp. See docs/extend/table-interface.md.
 #ifndef RAFTCS_TABLE_DECLARATIONS_HPP
@@ -6,10 +6,10 @@
 
 #include <ctime>
 
-#include "raftcs_key_map.hpp"
-#include "raftcs_signatures.hpp"
-#include "raftcs_table_codec.hpp"
-#include "raftcs_tables.h"
+#include "../raftcs_tables.h"
+#include "key_map.hpp"
+#include "signatures.hpp"
+#include "table_codec.hpp"
 
 namespace raftcs {
 

@@ -1,4 +1,4 @@
-// raftcs_value_types.hpp: times, decimals and the other value types of table services.
+// value_types.hpp: times, decimals and the other value types of table services.
 //
 // Used by raftcs_table_service.hpp. Header only, C++20. See docs/extend/value-types.md. Values are
 // never rounded: writing one that its format cannot hold throws std::out_of_range, and reading one
@@ -16,7 +16,7 @@
 #include <cstdio>
 #include <limits>
 
-#include "raftcs_value_codec.hpp"
+#include "value_codec.hpp"
 
 // Lists the values of an enumeration, after its definition and in its namespace. Their names are
 // stored. Without this, an enumeration is its integer, and is not checked.

@@ -1,11 +1,11 @@
-// raftcs_table_codec.hpp: converts between C++ values and the bytes of raftcs_tables.h.
+// table_codec.hpp: converts between C++ values and the bytes of raftcs_tables.h.
 //
 // Used by raftcs_table_service.hpp. The library checks every value in both directions, so these
 // classes do not. Functions for scalars are not inlined, which keeps plugins quick to compile.
 #ifndef RAFTCS_TABLE_CODEC_HPP
 #define RAFTCS_TABLE_CODEC_HPP
 
-#include "raftcs_value_types.hpp"
+#include "value_types.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,4 +1,4 @@
-// raftcs_value_codec.hpp: C++ values in the encoding of docs/extend/calling-convention.md.
+// value_codec.hpp: C++ values in the encoding of docs/extend/calling-convention.md.
 //
 // Used by all typed services. Header only, C++20. The adaptors of msgpack-cxx are not used: they
 // accept missing fields, and the bytes that they write for floats depend on its version.
@@ -24,8 +24,8 @@
 #include <utility>
 #include <vector>
 
-#include "raftcs_text.hpp"
-#include "raftcs_value_parser.hpp"
+#include "text.hpp"
+#include "value_parser.hpp"
 
 // Lists the data members of a service or a record. Their names are stored in snapshots.
 #define RAFTCS_FIELDS(...)                                                        \
@@ -70,7 +70,7 @@ concept Tuple = kIs<T, std::tuple> || kIs<T, std::pair>;
 // Calls have strict types. The state keeps any string and float, and omits initial values.
 enum class Use { call, state };
 
-// Converts T to a basic type and back, in calls. raftcs_value_types.hpp has the specializations.
+// Converts T to a basic type and back, in calls. value_types.hpp has the specializations.
 template <class T>
 struct Format {};
 template <class T>

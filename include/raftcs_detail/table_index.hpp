@@ -1,4 +1,4 @@
-// raftcs_table_index.hpp: the indexes of a table (docs/extend/indexes.md).
+// table_index.hpp: the indexes of a table (docs/extend/indexes.md).
 //
 // Used by raftcs_table_service.hpp.
 //
@@ -11,9 +11,9 @@
 
 #include <iterator>
 
-#include "raftcs_table_declarations.hpp"
-#include "raftcs_table_index_fields.hpp"
-#include "raftcs_table_index_rows.hpp"
+#include "table_declarations.hpp"
+#include "table_index_fields.hpp"
+#include "table_index_rows.hpp"
 
 namespace raftcs {
 

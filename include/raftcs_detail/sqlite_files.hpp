@@ -1,4 +1,4 @@
-// raftcs_sqlite_files.hpp: the VFS of raftcs_sqlite.hpp. It maps SQLite's files to a service's
+// sqlite_files.hpp: the VFS of raftcs_sqlite.hpp. It maps SQLite's files to a service's
 // state files and supplies the clock.
 //
 // The database is a host file. Journals and sort files are temporary: they stay in memory, and
@@ -16,8 +16,8 @@
 #include <string>
 #include <utility>
 
-#include "raftcs_detail/sqlite_pages.hpp"
-#include "raftcs_plugin.hpp"
+#include "../raftcs_plugin.hpp"
+#include "sqlite_pages.hpp"
 
 namespace raftcs_sm {
 

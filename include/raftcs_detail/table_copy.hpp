@@ -1,4 +1,4 @@
-// raftcs_table_copy.hpp: the std::optional that Table::get returns in a command.
+// table_copy.hpp: the std::optional that Table::get returns in a command.
 //
 // Used by raftcs_table_service.hpp. A change to this copy cannot be written back or refused,
 // because correct code drops such changes too: `if ((copy->cents -= n) < 0) return; table.put(key,
@@ -6,7 +6,7 @@
 #ifndef RAFTCS_TABLE_COPY_HPP
 #define RAFTCS_TABLE_COPY_HPP
 
-#include "raftcs_table_access.hpp"
+#include "table_access.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,6 +1,6 @@
-// raftcs_table_index_rows.hpp: writes changed rows back before an index is read.
+// table_index_rows.hpp: writes changed rows back before an index is read.
 //
-// Used by raftcs_table_index.hpp. A change through a reference leaves no trace, so each read
+// Used by table_index.hpp. A change through a reference leaves no trace, so each read
 // compares the tracked rows. Skipping one could give a wrong answer that nothing detects later,
 // because the method may undo its change. A scan can skip the rows that it has yielded, since it
 // yields none twice.
@@ -9,7 +9,7 @@
 
 #include <vector>
 
-#include "raftcs_table_copy.hpp"
+#include "table_copy.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,4 +1,4 @@
-// raftcs_text.hpp: builds the messages and declarations of typed services.
+// text.hpp: builds the messages and declarations of typed services.
 //
 // Used by raftcs_table_service.hpp and raftcs_service.hpp. In C++20, each plugin compiles every
 // operation of std::string that it uses, and again wherever that is inlined. These functions share

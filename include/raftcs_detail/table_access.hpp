@@ -1,4 +1,4 @@
-// raftcs_table_access.hpp: the part of a table that does not depend on its types.
+// table_access.hpp: the part of a table that does not depend on its types.
 //
 // Used by raftcs_table_service.hpp. Keys and rows are encoded here. These classes are not
 // templates, so a plugin compiles them once however many tables it has.
@@ -10,10 +10,10 @@
 #include <atomic>
 #include <memory>
 
-#include "raftcs_key_map.hpp"
-#include "raftcs_service_classes.hpp"
-#include "raftcs_table_codec.hpp"
-#include "raftcs_table_origins.hpp"
+#include "../raftcs_service_classes.hpp"
+#include "key_map.hpp"
+#include "table_codec.hpp"
+#include "table_origins.hpp"
 
 namespace raftcs::detail::typed {
 

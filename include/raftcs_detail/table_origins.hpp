@@ -1,4 +1,4 @@
-// raftcs_table_origins.hpp: follows rows that have stored fields which the code lacks.
+// table_origins.hpp: follows rows that have stored fields which the code lacks.
 //
 // Used by raftcs_table_service.hpp. See docs/extend/row-contract.md. A row is recognized by its
 // address. An equal value proves nothing, because a transfer between two accounts can look like a
@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "raftcs_key_map.hpp"
-#include "raftcs_text.hpp"
+#include "key_map.hpp"
+#include "text.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,11 +1,11 @@
-// raftcs_table_index_fields.hpp: finds the fields of an index by name, at compile time.
+// table_index_fields.hpp: finds the fields of an index by name, at compile time.
 //
-// Used by raftcs_table_index.hpp. The library validates an index. The compiler needs the fields
+// Used by table_index.hpp. The library validates an index. The compiler needs the fields
 // too, to convert the values of a lookup and to compare two rows.
 #ifndef RAFTCS_TABLE_INDEX_FIELDS_HPP
 #define RAFTCS_TABLE_INDEX_FIELDS_HPP
 
-#include "raftcs_value_types.hpp"
+#include "value_types.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,4 +1,4 @@
-/* raftcs_kv_codes.h: what the kv service answers when it refuses: `code` of
+/* kv_codes.h: what the kv service answers when it refuses: `code` of
  * raftcs_kv_t.
  *
  * Made by bindings/gen/generate.py from kv_commands.py: do not edit. */

@@ -1,4 +1,4 @@
-// raftcs_sqlite_zone.hpp: the part of raftcs_sqlite.hpp that makes 'localtime' UTC.
+// sqlite_zone.hpp: the part of raftcs_sqlite.hpp that makes 'localtime' UTC.
 //
 // SQLite has one hook for this in a process, and does not tell it the connection. So the hook uses
 // UTC only on a thread that is running a service's transaction, and the local zone elsewhere.

@@ -1,4 +1,4 @@
-// raftcs_key_map.hpp: the ordered map in which a call of a table service finds its rows.
+// key_map.hpp: the ordered map in which a call of a table service finds its rows.
 //
 // Used by raftcs_table_service.hpp. Each plugin would compile std::map again for each type of
 // value. Here all types share one small tree, which needs no removal because it lives for one call.

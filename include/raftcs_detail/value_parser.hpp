@@ -1,6 +1,6 @@
-// raftcs_value_parser.hpp: parses MessagePack into the objects of msgpack-cxx.
+// value_parser.hpp: parses MessagePack into the objects of msgpack-cxx.
 //
-// Used by raftcs_value_codec.hpp. The parser of msgpack-cxx accepts the same input, but merely
+// Used by value_codec.hpp. The parser of msgpack-cxx accepts the same input, but merely
 // including it makes a table service much slower to compile. So does msgpack/object.hpp, which
 // defines the constructors, comparisons and map entries of an object. Use those of raftcs instead.
 #ifndef RAFTCS_VALUE_PARSER_HPP

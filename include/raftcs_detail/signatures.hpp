@@ -1,10 +1,10 @@
-// raftcs_signatures.hpp: how a deterministic service describes the types of its methods.
+// signatures.hpp: how a deterministic service describes the types of its methods.
 //
 // Used by raftcs_service.hpp. Header only, C++20.
 #ifndef RAFTCS_SIGNATURES_HPP
 #define RAFTCS_SIGNATURES_HPP
 
-#include "raftcs_value_codec.hpp"
+#include "value_codec.hpp"
 
 namespace raftcs::detail::typed {
 

@@ -1,7 +1,7 @@
 # raftcs: libraftcs, its tools, plugins, bindings and tests.
 #
 # Each folder of src/ is one static library that links only the folders it may include
-# (docs/internals/architecture.md); tests/tidy checks the same rule on the sources. libraftcs.so is
+# (docs/internals/architecture.md); tests/lint/tidy checks the same rule on the sources. libraftcs.so is
 # made of src/capi and what it needs, and exports exactly the names of src/capi/raftcs.map.
 cmake_minimum_required(VERSION 3.22)
 project(raftcs VERSION 0.10.0 LANGUAGES C CXX)
@@ -15,7 +15,7 @@ option(RAFTCS_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTCS_STATIC "Build libraftcs.a too" ON)
 option(RAFTCS_SIMULATOR "Build raftcs-sim with the tools" ON)
 option(RAFTCS_BENCH "Build raftcs-bench with the tools" ON)
-option(RAFTCS_MUTANTS "For tests/mutants only: bugs that RAFTCS_BUG=ID switches in" OFF)
+option(RAFTCS_MUTANTS "For tests/model/mutants only: bugs that RAFTCS_BUG=ID switches in" OFF)
 set(RAFTCS_SANITIZE "" CACHE STRING "Sanitizers: \"address,undefined\" or \"thread\"")
 # Developers, who build the tests, rebuild after small changes. Other users build once.
 if(RAFTCS_TESTS)

@@ -7,14 +7,13 @@ install(DIRECTORY ${manual_source}/docs ${manual_source}/examples ${manual_sourc
   PATTERN reference EXCLUDE PATTERN build EXCLUDE PATTERN __pycache__ EXCLUDE)
 file(GLOB linked RELATIVE ${manual_source} ${manual_source}/bindings/*/README.md
   ${manual_source}/plugins/*/README.md ${manual_source}/src/*/README.md
-  ${manual_source}/tests/*/README.md)
+  ${manual_source}/tests/*/README.md ${manual_source}/tests/*/*/README.md)
 foreach(path ${linked} README.md CHANGELOG.md CONTRIBUTING.md bindings/README.md
     packaging/Containerfile packaging/compose.yaml packaging/kubernetes.yaml
     src/tables/deploy/deployment_record.hpp
-    tests/bench/transactions/README.md tests/costs/caller_recorded.txt
-    tests/requirements/declined.md tests/requirements/requirements.md
-    tests/sqlsuites/differences.txt tests/tables/rust/debian-crates.toml
-    tests/unit/storage/README.md)
+    tests/bench/costs/caller_recorded.txt
+    tests/lint/requirements/declined.md tests/lint/requirements/requirements.md
+    tests/cluster/sqlsuites/differences.txt tests/cluster/tables/rust/debian-crates.toml)
   get_filename_component(folder ${path} DIRECTORY)
   install(FILES ${manual_source}/${path} DESTINATION ${manual}/${folder} COMPONENT development)
 endforeach()

@@ -4,7 +4,7 @@
 #
 #   build-earlier.sh [COMMIT]     by default the previous release, which common.sh names
 #   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) PYTHONPATH=tests \
-#     tests/process/test_mixed_release.py
+#     tests/cluster/process/test_mixed_release.py
 #
 # Prints the directory of the unoptimised, cached build. Exits with 77 if the checkout lacks the
 # commit, as a shallow clone or a source archive does.

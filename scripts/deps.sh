@@ -104,7 +104,7 @@ if [ "$tier" = full ]; then
   done
   PATH=$PATH:/usr/sbin:$cache/sbin command -v nginx >/dev/null || unpack nginx usr/sbin
   # Debian lacks pino, zod and date-fns, so a test takes its libraries from npm.
-  libraries=$(dirname "$0")/../tests/tables/node/libraries
+  libraries=$(dirname "$0")/../tests/cluster/tables/node/libraries
   if ! cmp -s "$libraries/package-lock.json" "$cache/npm/installed.json"; then
     echo "deps: installing npm packages into $cache/npm"
     mkdir -p "$cache/npm"

@@ -4,8 +4,8 @@
 #
 #   earlier-programs.sh [LANGUAGE...]     by default: c cpp python node go java rust
 #
-# Exactly the tests in tests/released/outdated_tests.txt must fail. Needs the release build, or the
-# one in RAFTCS_BUILD_DIR. The logs are in build/earlier-programs.
+# Exactly the tests in tests/interface/released/outdated_tests.txt must fail. Needs the release
+# build, or the one in RAFTCS_BUILD_DIR. The logs are in build/earlier-programs.
 # shellcheck disable=SC2317  # functions are called by name
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -36,7 +36,7 @@ failed_tests() {
 # check NAME COMMAND...: stops a function at its first failure. A crash is never expected.
 check() {
   local log=$work/$1.log expected status difference
-  expected=$(sed -n "s/^$1 //p" "$root/tests/released/outdated_tests.txt" | sort)
+  expected=$(sed -n "s/^$1 //p" "$root/tests/interface/released/outdated_tests.txt" | sort)
   (set -e; "${@:2}") >"$log" 2>&1 </dev/null
   status=$?
   if difference=$(diff <(grep . <<<"$expected") <(failed_tests "$log")) &&

@@ -6,4 +6,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export RAFTCS_BUILD_DIR=$PWD/${2:-build/release} PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$PWD/tests
-exec python3 tests/process/exactly_once_60s.py "${1:-60}"
+exec python3 tests/cluster/process/exactly_once_60s.py "${1:-60}"

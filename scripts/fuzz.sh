@@ -3,7 +3,7 @@
 #
 #   fuzz.sh [--seconds 60] [--keep] [TARGET...]     all targets when none is named
 #
-# Each begins with its seeds and its corpus (tests/fuzz/corpus/TARGET), and keeps what it learns in
+# Each begins with its seeds and its corpus (tests/interface/fuzz/corpus/TARGET), and keeps what it learns in
 # build/fuzz/found/TARGET for the next time. An input that breaks something stays in
 # build/fuzz/crashes; the exit code is then 1. --keep makes the corpus in the repository anew, of
 # what is small and reaches something of its own; files that have a name stay.
@@ -23,7 +23,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 if [ ${#targets[@]} -eq 0 ]; then
-  mapfile -t targets < <(sed -n 's/^ *rcs_fuzz(\([a-z_]*\) .*/\1/p' tests/fuzz/CMakeLists.txt)
+  mapfile -t targets < <(sed -n 's/^ *rcs_fuzz(\([a-z_]*\) .*/\1/p' tests/interface/fuzz/CMakeLists.txt)
 fi
 
 mkdir -p build/fuzz
@@ -47,13 +47,13 @@ crashes=build/fuzz/crashes
 mkdir -p "$crashes"
 failed=0
 for target in "${targets[@]}"; do
-  program=build/fuzz/tests/fuzz/fuzz_$target
+  program=build/fuzz/tests/interface/fuzz/fuzz_$target
   found=build/fuzz/found/$target
-  corpus=tests/fuzz/corpus/$target
+  corpus=tests/interface/fuzz/corpus/$target
   log=build/fuzz/$target.log
   mkdir -p "$found" "$corpus"
   dictionary=()
-  [ ! -f "tests/fuzz/$target.dict" ] || dictionary=("-dict=tests/fuzz/$target.dict")
+  [ ! -f "tests/interface/fuzz/$target.dict" ] || dictionary=("-dict=tests/interface/fuzz/$target.dict")
   "$program" --seeds "$found" >/dev/null
   status=0
   "$program" "$found" "$corpus" -max_total_time="$seconds" -timeout=25 -rss_limit_mb=2048 \

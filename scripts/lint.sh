@@ -27,5 +27,5 @@ status=0
 for kind in cpp python shell; do
   python3 tests/lint/lint.py $kind . --format "${files[@]}" || status=1
 done
-python3 tests/tidy/tidy.py text . | sed '/^warning: /d' || status=1
+python3 tests/lint/tidy/tidy.py text . | sed '/^warning: /d' || status=1
 exit $status

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # mutants.sh: builds the tests with known bugs to switch in, and shows that each one is found.
 #
-#   scripts/mutants.sh [OPTION OF tests/mutants/run.py...]
+#   scripts/mutants.sh [OPTION OF tests/model/mutants/run.py...]
 #
 # Takes minutes once it is built, and ends with a count of what was exercised and found.
 set -euo pipefail
@@ -10,4 +10,4 @@ cd "$(dirname "$0")/.."
 configure mutants build/mutants
 compile build/mutants unit_{raft,rsm,storage,state_files,server,tables,table_store} \
   paper scenario raftcs-{explore,sim}
-exec tests/mutants/run.py build/mutants "$@"
+exec tests/model/mutants/run.py build/mutants "$@"

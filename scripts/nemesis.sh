@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export RAFTCS_BUILD_DIR=${RAFTCS_BUILD_DIR:-$PWD/build/release} PYTHONDONTWRITEBYTECODE=1
-for needed in bin/raftcs-server tests/history/raftcs-check-history \
+for needed in bin/raftcs-server tests/model/history/raftcs-check-history \
   plugins-nemesis/{bank,tables}.so; do
   [ -e "$RAFTCS_BUILD_DIR/$needed" ] ||
     { echo "nemesis.sh: $RAFTCS_BUILD_DIR/$needed is missing: build with -DRAFTCS_TESTS=ON" >&2
@@ -19,4 +19,4 @@ case " $* " in
   *" --minutes"* | *" --seconds"* | *" -h "* | *" --help "*) ;;
   *) set -- --minutes 5 "$@" ;;
 esac
-PYTHONPATH=$PWD/tests exec python3 tests/nemesis/nemesis.py "$@"
+PYTHONPATH=$PWD/tests exec python3 tests/cluster/nemesis/nemesis.py "$@"

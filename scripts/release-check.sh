@@ -36,7 +36,7 @@ run_stage() {
       local latest
       build && latest=$(scripts/build-earlier.sh) &&
         RAFTCS_EARLIER_BUILD=$latest PYTHONPATH=$PWD/tests \
-          python3 -B tests/tables/procedures/follow_manual.py ;;
+          python3 -B tests/cluster/tables/procedures/follow_manual.py ;;
     memory)
       # With cgroup v2, the test must be the only process in its cgroup.
       local scope=()
@@ -44,8 +44,8 @@ run_stage() {
         scope=(systemd-run --quiet --scope -p Delegate=yes)
         [ "$EUID" -eq 0 ] || scope+=(--user)
       fi
-      build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_full.py &&
-        PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_bursts.py ;;
+      build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/cluster/tables/memory/survive_full.py &&
+        PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/cluster/tables/memory/survive_bursts.py ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # sql-suites.sh: runs Django's and CPython's own tests on SQLite and on raftcs, and compares the
-# outcomes with tests/sqlsuites/differences.txt. Not part of CI.
+# outcomes with tests/cluster/sqlsuites/differences.txt. Not part of CI.
 #
 #   sql-suites.sh [django|cpython [TEST...]]    default: both suites, whole
 #
@@ -29,6 +29,6 @@ unpack cpython python3.11 --strip-components=2 --wildcards \
 
 export RAFTCS_SERVER_BIN=$build/bin/raftcs-server RAFTCS_PLUGINS_DIR=$build/plugins-out
 export RAFTCS_LIBRARY=$build/libraftcs.so
-export PYTHONPATH=$root/bindings/python:$root/tests:$root/tests/sqlsuites
+export PYTHONPATH=$root/bindings/python:$root/tests:$root/tests/cluster/sqlsuites
 export PYTHONPYCACHEPREFIX=$work/bytecode
-exec /usr/bin/python3 "$root/tests/sqlsuites/compare.py" "$work" "$@"
+exec /usr/bin/python3 "$root/tests/cluster/sqlsuites/compare.py" "$work" "$@"

@@ -29,7 +29,7 @@ install_interpreters() {
 run_isolated() {
   # shellcheck disable=SC2016
   unshare --net --pid --fork --mount-proc \
-    sh -ec 'ip link set lo up; /usr/bin/python3 "$0" -v' "tests/platforms/$1"
+    sh -ec 'ip link set lo up; /usr/bin/python3 "$0" -v' "tests/interface/platforms/$1"
 }
 
 check_build() { scripts/package.sh "$work"; }
@@ -63,15 +63,15 @@ check_aarch64() {
 
 check_musl() {
   conda_environment "$work/zig" zig=0.15
-  python3 tests/platforms/compile_for_musl.py
+  python3 tests/interface/platforms/compile_for_musl.py
 }
 
-check_git() { /usr/bin/python3 tests/platforms/test_git_install.py -v; }
+check_git() { /usr/bin/python3 tests/interface/platforms/test_git_install.py -v; }
 
 # test_bindings PYTHON_PREFIX LANGUAGES: without optimisation, which halves the build time.
 test_bindings() {
   configure release "$work/bindings" -DCMAKE_BUILD_TYPE=None -DPython3_EXECUTABLE="$1/bin/python3" &&
-    compile "$work/bindings" -k 0 {plugins,tests/bindings,tests/typed}/all \
+    compile "$work/bindings" -k 0 {plugins,tests/bindings,tests/cluster/typed}/all \
       raftcs-{server,cli,gateway,plugin-host,plugin-check,bench,sim} \
       raftcs_{static,described,python} &&
     ctest --test-dir "$work/bindings" --output-on-failure -j 3 -R "^(bindings\.|typed_.*)($2)"
@@ -91,7 +91,7 @@ check_runtimes() {
   cc -O1 -shared -fPIC -I"$(python3 -c 'import sysconfig; print(sysconfig.get_path("include"))')" \
     -o "$work/_rows.abi3.so.0" bindings/python/extension/*.c
   RAFTCS_BUILD_DIR=$work/bindings PYTHONPATH=$PWD/tests \
-    /usr/bin/python3 tests/tables/python/test_python_extension.py \
+    /usr/bin/python3 tests/cluster/tables/python/test_python_extension.py \
     "$work/_rows.abi3.so.0" && return $status
 }
 
@@ -102,7 +102,7 @@ check_rollout() {
   for version in 1.32 1.34; do
     conda_environment "$work/kubernetes-$version" "kubernetes-server=$version" etcd
     PATH=$work/kubernetes-$version/bin:$PATH RAFTCS_BUILD_DIR=$PWD/build/release \
-      PYTHONPATH=$PWD/tests /usr/bin/python3 tests/platforms/test_rollout.py -v
+      PYTHONPATH=$PWD/tests /usr/bin/python3 tests/interface/platforms/test_rollout.py -v
   done
 }
 

@@ -94,7 +94,7 @@ build_full() {
   return 1
 }
 
-# This tree also has the known bugs of tests/mutants, which only mutants_smoke switches on.
+# This tree also has the known bugs of tests/model/mutants, which only mutants_smoke switches on.
 build_asan() {
   configure asan build/asan -DRAFTCS_TOOLS=ON -DRAFTCS_MUTANTS=ON &&
     compile build/asan -k 0 "${asan_suites[@]}" "$@"
@@ -169,4 +169,4 @@ for stage in "${stages[@]}"; do
   echo "== $stage took $((SECONDS - begin)) s"
   reported_stages+=("$stage")
 done
-exec python3 tests/runner/summary.py "$reports" "${reported_stages[@]}"
+exec python3 tests/lint/runner/summary.py "$reports" "${reported_stages[@]}"

@@ -12,6 +12,6 @@ scripts/deps.sh test
 cmake --preset release >/dev/null
 cmake --build --preset release
 export RAFTCS_BUILD_DIR="$PWD/build/release" PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$PWD/tests"
-python3 tests/process/volume_files.py
-[ "${1:-}" != --short ] || exec tests/process/volume.py
-exec tests/process/volume.py --long
+python3 tests/cluster/process/volume_files.py
+[ "${1:-}" != --short ] || exec tests/cluster/process/volume.py
+exec tests/cluster/process/volume.py --long

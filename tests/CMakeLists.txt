@@ -147,21 +147,25 @@ if(NOT RAFTCS_UNITY)
     rcs_precompile(unit_server <gtest/gtest.h> <nlohmann/json.hpp>)
   endif()
 endif()
-rcs_gtest(paper DIR paper DEPS raft)
-rcs_gtest(scenario DIR scenario DEPS raft)
+rcs_gtest(paper DIR model/paper DEPS raft)
+rcs_gtest(scenario DIR model/scenario DEPS raft)
 if(TARGET paper)
-  target_sources(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/scenario/cluster.cpp)
+  target_sources(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/model/scenario/cluster.cpp)
 endif()
 find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
   PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules ENV RAFTCS_TEST_CACHE)
-file(GLOB more CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
-foreach(list ${more})
-  get_filename_component(dir ${list} DIRECTORY)
-  add_subdirectory(${dir})
+# Later folders look for the targets of earlier ones.
+foreach(folder interface/abi bench bindings interface/capi bench/costs interface/documents
+    cluster/engines model/explore interface/fixtures interface/fuzz model/history
+    interface/install lint model/mutants cluster/nemesis cluster/net interface/plugin
+    cluster/process interface/released lint/requirements lint/runner sim cluster/sqllogictest
+    support cluster/tables lint/tidy cluster/typed)
+  add_subdirectory(${folder})
 endforeach()
 
 rcs_default_tier(
-  DIRECTORIES abi capi fixtures history plugin sim support
+  DIRECTORIES interface/abi interface/capi interface/fixtures interface/plugin model/history sim
+    support
   # An end-to-end test of each main feature. They may need only C++ and Python's standard library.
   TESTS process_backup process_command_names process_gateway_protocol process_keys process_locks
     process_membership process_plugins process_queue process_reads process_released

@@ -2,8 +2,8 @@
 //
 // RCS_MUTANT("EL-03") marks the place where the catalogue's bug EL-03 can be put back. Normally it
 // is the constant false and costs nothing. In a build with RAFTCS_MUTANTS, the environment variable
-// RAFTCS_BUG selects one bug for the life of the process. tests/mutants runs the tests against each
-// bug. If they pass with one, a test is missing.
+// RAFTCS_BUG selects one bug for the life of the process. tests/model/mutants runs the tests
+// against each bug. If they pass with one, a test is missing.
 //
 // Never build what you run with RAFTCS_MUTANTS.
 #pragma once

@@ -1,13 +1,13 @@
 // state_hash.cpp: one number for everything that decides what a node does next.
 //
-// An explorer takes two nodes of equal hash for one (tests/explore), so the rule is: what a
+// An explorer takes two nodes of equal hash for one (tests/model/explore), so the rule is: what a
 // transition reads is in here. Times count by what is left or gone of them, not as readings of
 // a clock, and only while somebody looks at them; numbers of writes count backwards from the
 // last one. Left out on purpose: the source of election timeouts and the count of lost elections
 // (when a timeout comes is the driver's to choose), and what only status() shows.
 //
-// What must hold: equal hashes, equal futures. tests/explore checks it: it feeds nodes that were
-// reached in different ways and hash alike with the same inputs, and compares the effects.
+// What must hold: equal hashes, equal futures. tests/model/explore checks it: it feeds nodes that
+// were reached in different ways and hash alike with the same inputs, and compares the effects.
 #include <algorithm>
 
 #include "raft/invariants.hpp"

@@ -4,7 +4,7 @@
 // `items` is an array of messages of that type, each an array of fields in the order
 // below: every frame is a batch, most of them of one. Unknown trailing fields are
 // ignored; an unknown type is answered `unsupported`. docs/extend/protocol.md is the reference
-// a stranger writes a client from; the fixtures in tests/fixtures are its examples.
+// a stranger writes a client from; the fixtures in tests/interface/fixtures are its examples.
 //
 // One connection carries many sessions. The client names each by a `channel`, a number
 // it chooses for the life of the connection and binds by create_session or

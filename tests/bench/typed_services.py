@@ -8,7 +8,7 @@ import argparse
 import statistics
 import subprocess
 
-from typed.languages import LANGUAGES, TypedCluster
+from cluster.typed.languages import LANGUAGES, TypedCluster
 
 BASELINE = 'cpp, hand-written'
 SERVICES = {BASELINE: ('cpp', 'baseline'), **{name: (name, 'probe') for name in LANGUAGES}}

@@ -21,7 +21,7 @@ import tempfile
 from receipts import Receipt
 
 # Data: sources of earlier releases, kept as they were.
-FROZEN = ('tests/abi/frozen/', 'tests/released/')
+FROZEN = ('tests/interface/abi/frozen/', 'tests/interface/released/')
 SKIPPED = ('.git', 'build', 'node_modules', '__pycache__')
 CPP = ('.c', '.h', '.cpp', '.hpp')
 TOGETHER_MAX = 200

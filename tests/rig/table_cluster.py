@@ -9,8 +9,8 @@ from rig.members import Members
 
 import raftcs
 
-TABLES = ROOT / 'tests/tables'
-BUILT = BUILD / 'tests/tables'
+TABLES = ROOT / 'tests/cluster/tables'
+BUILT = BUILD / 'tests/cluster/tables'
 
 
 def program(source):

@@ -2,5 +2,5 @@
 
 compile_error!(
     "enable the feature `serde` from a package that depends on raftcs, as \
-     tests/tables/rust/serde does, or remove the patch from the binding's Cargo.toml"
+     tests/cluster/tables/rust/serde does, or remove the patch from the binding's Cargo.toml"
 );

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from engines.stores import StoreCluster
+from cluster.engines.stores import StoreCluster
 from rig import support
 from rig.support import wait_until
 

@@ -9,7 +9,7 @@ from statistics import median
 
 from rig.table_cluster import TableCluster, raftcs
 
-from nemesis import shim
+from cluster.nemesis import shim
 from raftcs.msgpack import pack
 
 IN_FLIGHT, THREADS_MAX, TIMEOUT_S = 32, 1024, 1

@@ -95,7 +95,7 @@ def rust(source, url, app):
     if source:
         package = os.path.join(source, "bindings/rust")
         # Packaging looks up the optional dependency; the build below must not.
-        crates = os.path.join(ROOT, "tests/tables/rust/debian-crates.toml")
+        crates = os.path.join(ROOT, "tests/cluster/tables/rust/debian-crates.toml")
         run("cargo", "package", "--offline", "--no-verify", "--config", crates, folder=package)
         made = glob.glob(os.path.join(package, "target/package/*.crate"))[0]
         run("tar", "-xf", made, folder=app)

@@ -9,7 +9,7 @@ from unittest import mock
 
 from rig.cluster import Cluster
 from sql_service import OneServer
-from sqlsuites import differences
+from cluster.sqlsuites import differences
 from test_sql_differential import CDriver
 
 import raftcs

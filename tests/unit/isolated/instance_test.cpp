@@ -14,7 +14,8 @@ namespace raftcs::isolated::TEST_FILE {
 namespace {
 
 std::vector<std::string> samples(const std::string& plugin) {
-  std::ifstream in(std::string(RAFTCS_SOURCE_DIR) + "/tests/plugin/" + plugin + "_commands.hex");
+  std::ifstream in(std::string(RAFTCS_SOURCE_DIR) + "/tests/interface/plugin/" + plugin +
+                   "_commands.hex");
   std::vector<std::string> all;
   for (std::string line; std::getline(in, line);) {
     std::string bytes;

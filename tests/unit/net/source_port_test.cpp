@@ -1,6 +1,6 @@
 // source_port_test.cpp: only connections to this machine set their source port explicitly.
-// tests/net/test_ports.py checks that the source port never equals the destination port, because
-// that needs its own network namespace.
+// tests/cluster/net/test_ports.py checks that the source port never equals the destination port,
+// because that needs its own network namespace.
 #include "net/source_port.hpp"
 
 #include <gtest/gtest.h>

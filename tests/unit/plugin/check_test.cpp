@@ -10,7 +10,7 @@
 #include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_plugin.hpp"
-#include "tests/plugin/rotating.hpp"
+#include "tests/interface/plugin/rotating.hpp"
 #include "tools/raftcs-plugin-check/checks.hpp"
 
 namespace plugin_check::TEST_FILE {

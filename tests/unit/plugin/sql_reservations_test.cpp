@@ -1,5 +1,5 @@
 // sql_reservations_test.cpp: reserved row ids as replicated state (kReservationsFrom).
-// tests/process/test_sql_row_ids.py has whole transactions.
+// tests/cluster/process/test_sql_row_ids.py has whole transactions.
 #include <gtest/gtest.h>
 
 #include <random>

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
-#include "tests/plugin/faulty.hpp"
+#include "tests/interface/plugin/faulty.hpp"
 
 namespace raftcs::test {
 

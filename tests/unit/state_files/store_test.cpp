@@ -490,7 +490,7 @@ TEST(Store, OpensAndMergesTheSampleWithReusedSlots) {
   sim::SimDisk disk;
   ASSERT_TRUE(disk.make_directories("/data").is_ok());
   for (const auto& each : std::filesystem::directory_iterator(
-           RAFTCS_SOURCE_DIR "/tests/released/state_files/level-11")) {
+           RAFTCS_SOURCE_DIR "/tests/interface/released/state_files/level-11")) {
     std::string bytes(each.file_size(), '\0');
     std::ifstream(each.path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
     const auto file = disk.open("/data/" + each.path().filename().string(), sys::OpenMode::create);

@@ -17,7 +17,7 @@ namespace raftcs::wire::TEST_FILE {
 namespace {
 
 std::string path_of(const std::string& file) {
-  return std::string(RAFTCS_SOURCE_DIR) + "/tests/fixtures/" + file;
+  return std::string(RAFTCS_SOURCE_DIR) + "/tests/interface/fixtures/" + file;
 }
 
 void expect_file(const std::string& file, const std::string& text) {

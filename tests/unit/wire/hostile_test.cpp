@@ -3,7 +3,7 @@
 
 #include <random>
 
-#include "tests/fuzz/wire_targets.hpp"
+#include "tests/interface/fuzz/wire_targets.hpp"
 #include "tests/unit/wire/hex.hpp"
 #include "tests/unit/wire/samples.hpp"
 

@@ -1,5 +1,5 @@
-// released_test.cpp: frames that releases have sent (tests/released) can be decoded, and encode to
-// the same content again. So those releases understand what this code sends.
+// released_test.cpp: frames that releases have sent (tests/interface/released) can be decoded, and
+// encode to the same content again. So those releases understand what this code sends.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -74,8 +74,8 @@ bool says_the_same(const std::string& who, const Bytes& now, const Bytes& then) 
 
 TEST(Released, FramesAreUnderstoodAndSentAlike) {
   std::map<std::string, size_t> seen;
-  for (const auto& file :
-       std::filesystem::recursive_directory_iterator(RAFTCS_SOURCE_DIR "/tests/released")) {
+  for (const auto& file : std::filesystem::recursive_directory_iterator(
+           RAFTCS_SOURCE_DIR "/tests/interface/released")) {
     const std::string name = file.path().filename();
     if (name != "conversation.txt" && name != "peers.txt") continue;
     std::ifstream in(file.path());

@@ -1,4 +1,4 @@
-// samples.hpp: the frames behind tests/fixtures, as values.
+// samples.hpp: the frames behind tests/interface/fixtures, as values.
 //
 // One table feeds everything: the golden files, the round trips, truncation, bit flips and
 // mutations. A sample is either made of messages, or of bytes written by hand that show

@@ -1,7 +1,7 @@
 // Clusters whose service goes through many state files, or writes one in create.
 #include "../membership_fixture.hpp"
 #include "plugin/files_type.hpp"
-#include "tests/plugin/rotating.hpp"
+#include "tests/interface/plugin/rotating.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {

@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+"""compile_cost.py: bounds the work that the headers give the compiler for the tutorial's plugin.
+
+  compile_cost.py COMPILER [FLAG...]
+
+Time varies, so this counts what causes it. The bounds are about 5 % above the counts of g++ 12 on
+x86-64. docs/internals/benchmarks.md has the time.
+"""
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+BOUNDS = {'preprocessed characters': 2_330_000,
+          'functions before inlining': 700,
+          'machine instructions': 6_900}
+
+
+def measure(compiler: list[str], folder: Path) -> dict[str, int]:
+    tutorial = (ROOT / 'docs/extend/table-services.md').read_text().split('\n## In C++\n')[1]
+    header, plugin = re.findall(r'```cpp\n(.*?)```', tutorial, re.DOTALL)[:2]
+    (folder / 'bank.hpp').write_text(header)
+    (folder / 'bank.cpp').write_text(plugin)
+
+    def output(*flags: str) -> str:
+        command = [*compiler, '-std=c++20', '-O2', '-fPIC', f'-I{ROOT}/include', *flags, 'bank.cpp']
+        return subprocess.check_output(command, cwd=folder, text=True)
+
+    assembly = output('-S', '-o', '-', '-fdump-tree-cfg=functions.txt')
+    functions = (folder / 'functions.txt').read_text()
+    return {'preprocessed characters': len(''.join(output('-E', '-P').split())),
+            'functions before inlining': functions.count(';; Function'),
+            'machine instructions': len(re.findall(r'^\t[a-z]', assembly, re.MULTILINE))}
+
+
+def main() -> int:
+    with tempfile.TemporaryDirectory() as folder:
+        counts = measure(sys.argv[1:], Path(folder))
+    for name, count in counts.items():
+        print(f'{name}: {count:,} of at most {BOUNDS[name]:,}')
+    if all(count <= BOUNDS[name] for name, count in counts.items()):
+        return 0
+    print('The plugin has become slower to compile. Look for a new #include, standard container or '
+          'inlined std::string operation in the headers. Raise BOUNDS if the change is worth it.')
+    return 1
+
+
+if __name__ == '__main__':
+    sys.exit(main())

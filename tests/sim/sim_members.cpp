@@ -77,7 +77,9 @@ std::string Cluster::a_change(const raft::Membership& members) {
   auto change = [](const char* verb, uint64_t id) {
     return std::string("{\"do\":\"") + verb + "\",\"id\":" + std::to_string(id);
   };
-  switch (faults_.below(6)) {
+  // A replacement is a joint change, in which a lease needs both majorities.
+  const bool must_replace = members.lease_ns != 0 && !learners.empty();
+  switch (must_replace ? 5 : faults_.below(6)) {
     case 0:
     case 1: {
       if (outside.empty()) return "";

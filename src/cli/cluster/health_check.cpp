@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/cluster/cluster_view.hpp"
+#include "tools/common/api.hpp"
 #include "tools/common/payload.hpp"
 
 namespace tools {

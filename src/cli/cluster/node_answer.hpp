@@ -24,9 +24,6 @@ struct NodeAnswer {
   std::optional<NoAnswer> no_answer{};  // if `error` is a timeout with a known cause
 };
 
-// The lowest feature level that is supported. Only a leader of release 0.9 serves below it.
-constexpr uint32_t kLowestLevel = 11;
-
 constexpr const char* kStatusDenied =
     "this key may not see the status: give it the role read or admin in security.allow";
 

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <memory>
 
-#include "cli/cluster/node_answer.hpp"
 #include "cli/table/byte_sizes.hpp"
 #include "cli/table/quota_plan.hpp"
 

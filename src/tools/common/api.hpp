@@ -18,6 +18,9 @@
 
 namespace tools {
 
+// The lowest feature level that is supported. Only a leader of release 0.9 serves below it.
+constexpr uint32_t kLowestLevel = 11;
+
 // Exit codes of every program; scripts rely on them (docs/operate/command-line.md).
 enum ExitCode : int {
   kDone = 0,

@@ -206,6 +206,10 @@ git archive "$earlier_release" docs examples tests/{bindings,process,rig,tables,
   tar -xmC "$tree" || exit
 ln -s "$root"/{bindings,include,package.json} "$tree"
 cd "$tree/tests/tables" || exit
+# The changelog lists the header and the helpers that are gone.
+sed -i 's/<raftcs_tables.hpp>/<raftcs_service.hpp>\n#include <raftcs_table_service.hpp>/' cpp/*pp
+sed -i -e '1i #include "'"$root"'/tests/cluster/tables/c/packed_int.h"' \
+  -e '/raftcs_unpack_int(txn->arguments.0.), 0)/,+3d; s/raftcs_unpack_int/unpack_int/' c/values_test.cpp
 for language; do "test_$language"; done
 echo "earlier programs: $passed passed, $failed failed"
 [ $failed -eq 0 ]

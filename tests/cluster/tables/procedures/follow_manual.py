@@ -33,6 +33,8 @@ from rig.table_cluster import raftcs, support
 from rig.gateway import Gateway
 
 PERCENTS = {'bank': 67, 'shop': 8}  # so only the shop fits twice
+ROLES = {'node1': 'peer', 'node2': 'peer', 'node3': 'peer', 'alice': 'read,write,admin',
+         'shop': 'read,write:kv', 'app': 'read,write', 'gateway': 'read,write'}
 SECURITY_OPTIONS = '--set security.key=FILE --set security.allow=FILE'
 
 
@@ -72,13 +74,11 @@ class Procedures(unittest.TestCase):
 
     def make_keys(self):
         """Returns the commands that give a client its keys."""
-        generate, allow, use = Section('security', '1 Secure a new cluster').blocks[:3]
-        for name in ('node1', 'node2', 'node3', 'alice', 'shop', 'app', 'gateway'):
-            self.site.shell(generate.replace('node1', name))
-        self.site.shell(allow)
-        for name in ('app', 'gateway'):
-            append_key(name, name, 'read,write')
-        return use.split('\n\n')[1]
+        add, use = Section('security', '1 Add a client').blocks
+        for name, roles in ROLES.items():
+            self.site.shell(add.replace('read,write:kv', roles).replace('shop', name))
+        self.site.shell('cat node[123].pub > servers.pub')
+        return use.replace('shop', 'alice')
 
     def start_programs(self, key='app', stage='done'):
         """Starts or restarts the gateway and the clients. Without a key, they have none."""
@@ -256,10 +256,8 @@ class SecuredCluster(Procedures):
             self.site.shell(line.split(maxsplit=6)[6].replace('\\%', '%'))
         orders = self.loads['bank'].acknowledged()
         self.site.shell(Section('backup', 'Take a backup').blocks[0])
-        section = Section('backup', 'Restore')
-        section.quote(SECURITY_OPTIONS)
-        self.site.give_key(RESTORED, 'node1')
-        self.site.shell(section.blocks[0], machine=RESTORED)
+        restore = Section('backup', 'Restore').blocks[0]
+        self.site.shell(restore.replace('node.key', 'node1.key'), machine=RESTORED)
         self.assertGreaterEqual(self.total(RESTORED, 'bank'), orders)
         self.site.servers[RESTORED].stop()
 

@@ -60,6 +60,7 @@ class Released : public testing::Test {
   NodeHarness c_{3, [](server::Options& o) {
                    o.bounds.log_memory_bytes = kMemoryBytes;
                    o.append_bytes_max = 4 << 10;
+                   o.bounds.inflight_appends_max = 32;  // are sent before a member counts as silent
                    o.scrub_bytes_per_second = 0;
                  }};
   uint64_t lead_ = 0, late_ = 0, written_ = 0;

@@ -110,7 +110,7 @@ TEST_F(FilesBackupTest, AnUnknownServiceOrExportIsNotFound) {
   EXPECT_EQ(code(R"({"name":"nobody"})"), RAFTCS_ERR_NOT_FOUND);
   EXPECT_EQ(code(R"({"name":"apart"})"), RAFTCS_OK);
   EXPECT_EQ(
-      c().admin(follower(), "service_files_read", R"({"name":"apart","index":7})").status.code(),
+      c().admin(follower(), "service_files_read", R"({"name":"apart","index":700})").status.code(),
       RAFTCS_ERR_NOT_FOUND);
 }
 

@@ -40,9 +40,9 @@ class LevelFloorTest : public MembershipTest {
  protected:
   void bootstrap(const NodeHarness::Adjust& adjust = nullptr) {
     Fragile::fails = false;
-    cluster_.emplace(3, adjust,
-                     NodeHarness::Types{raftcs_sm::type_of<Fragile>(),
-                                        raftcs_sm::type_of<Decoupled>()});
+    cluster_.emplace(
+        3, adjust,
+        NodeHarness::Types{raftcs_sm::type_of<Fragile>(), raftcs_sm::type_of<Decoupled>()});
     c().loses = [this](uint64_t from, std::string_view frame) { return replaces(from, frame); };
   }
 
@@ -134,8 +134,7 @@ TEST_F(LevelFloorTest, AnOldClusterRisesToExactlyTheFloorAndUpgradesNoService) {
   EXPECT_EQ(level(lead), rsm::kLevelFloor) << "as soon as it serves";
   c().run(30 * kNsPerSecond);
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(level(id), rsm::kLevelFloor) << id;
-  const json upgrade =
-      json::parse(c().admin(lead, "service_upgrade", R"({"name":"ledger"})").json);
+  const json upgrade = json::parse(c().admin(lead, "service_upgrade", R"({"name":"ledger"})").json);
   EXPECT_EQ(upgrade.at("from"), 1);
   EXPECT_EQ(upgrade.at("version"), 2);
   ASSERT_TRUE(c().admin(lead, "level_raise").status.is_ok());

@@ -390,6 +390,7 @@ TEST_F(RestoringTest, TakesAsLongAsItTakes) {
   server::ApplyDone done;
   done.restored.emplace();
   done.restored->meta.index = kSnapshot;
+  done.restored->level = rsm::kLevelFloor;
   done.applied = last_;
   node_->apply_done(std::move(done), now_);
   run(kNsPerSecond);
@@ -404,6 +405,7 @@ TEST_F(RestoringTest, WithoutItsPluginWaitsForIt) {
   server::ApplyDone again;
   again.restored.emplace();
   again.restored->meta.index = kSnapshot;
+  again.restored->level = rsm::kLevelFloor;
   again.applied = last_;
   node_->apply_done(std::move(again), now_);
   run(kNsPerSecond);

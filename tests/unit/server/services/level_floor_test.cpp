@@ -5,7 +5,8 @@
 #include <stdexcept>
 
 #include "raftcs_plugin.hpp"
-#include "server/recovery/recovery.hpp"
+#include "server/backup/recovery.hpp"
+#include "support/peer_bodies.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 #include "wire/command_name.hpp"
 #include "wire/offers_codec.hpp"
@@ -115,7 +116,7 @@ class LevelFloorTest : public MembershipTest {
     wire::PeerOffers offers;
     wire::DecodeError error;
     if (!highest_levels_.contains(from) ||
-        !wire::decode_peer_offers(Bytes::copy(frame), {}, &envelope, &offers, &error) ||
+        !wire::decode_peer_as(Bytes::copy(frame), {}, &envelope, &offers, &error) ||
         !offers.answers)
       return false;
     for (wire::TypeOffer& offer : offers.types)

@@ -228,10 +228,9 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   TimeBudget& budget = sessions_.budgets.shared;
   const uint64_t calls_before = budget.calls();
   sessions_.applied(done, now);
-  const uint32_t level_before = node_.cluster_level;
-  services_.applied(done, now);
   if (!done.output.levels_raised.empty())
-    checkpoints_.level_raised(level_before, node_.cluster_level);
+    checkpoints_.level_raised(node_.cluster_level, done.output);
+  services_.applied(done, now);
   budget.ran(calls_before - budget.calls(), done.took_ns - done.snapshot_pause_ns);
   code_changes_.applied(done);
   for (const HashFound& found : done.hashes) upkeep_.comparison.hash_found(found, now);

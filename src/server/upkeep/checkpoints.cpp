@@ -55,10 +55,15 @@ void Checkpoints::asked(const AdminOrigin& origin, bool is_backup, Mono now) {
 }
 
 // Below that level, a command's result can depend on removed names, which a transfer omits. So a
-// member that is sent this node's snapshot must find no such command to replay.
-void Checkpoints::level_raised(uint32_t from, uint32_t to) {
-  if (from < rsm::kLevelFileCount && to >= rsm::kLevelFileCount && !node_.state_files.empty())
-    is_due_ = true;
+// member that is sent this node's snapshot must find no such command to replay. The raise may come
+// before any replica has started, but it is part of the backlog of each decoupled service.
+void Checkpoints::level_raised(uint32_t from, const rsm::ApplyOutput& output) {
+  const auto raise = std::ranges::find_if(output.levels_raised, [](const rsm::LevelRaised& each) {
+    return each.level >= rsm::kLevelFileCount;
+  });
+  if (from >= rsm::kLevelFileCount || raise == output.levels_raised.end()) return;
+  const auto is_not_later = [&](const rsm::Work& work) { return work.entry.index <= raise->index; };
+  if (std::ranges::any_of(output.work, is_not_later)) is_due_ = true;
 }
 
 void Checkpoints::begin_stop(bool is_last, Mono now) {
@@ -115,7 +120,9 @@ bool Checkpoints::has_commands_in_flight(Mono now) const {
 }
 
 void Checkpoints::turn(Mono now) {
-  if (is_due_ && phase_ == Phase::idle && !stops_ && is_possible()) {
+  // A snapshot would keep the operator from undoing a replay under changed code.
+  if (is_due_ && phase_ == Phase::idle && !stops_ && is_possible() &&
+      !node_.has(Trouble::changed_code)) {
     is_due_ = false;
     begin(now, kBackupCheckpointNs);
   }

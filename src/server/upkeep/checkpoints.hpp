@@ -18,7 +18,7 @@ class Checkpoints {
               Snapshots& snapshots);
 
   void asked(const AdminOrigin& origin, bool is_backup, Mono now);  // a backup waits longer
-  void level_raised(uint32_t from, uint32_t to);
+  void level_raised(uint32_t from, const rsm::ApplyOutput& output);
   // `is_last`: no other member can take over, so new commands are delayed until the node exits.
   void begin_stop(bool is_last, Mono now);
   bool may_stop() const { return stops_ && phase_ == Phase::idle; }

@@ -121,6 +121,15 @@ TEST(Explanation, ForcesANewClusterOnlyIfAMajorityHasLostItsData) {
   EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "systemctl start raftcs-server");
 }
 
+TEST(Explanation, RecognisesALostMajorityOfServersThatReportNoCause) {  // as in release 0.9
+  auto nodes = cluster();
+  for (NodeAnswer& node : nodes)
+    node.status.update({{"role", "follower"}, {"leader", 0}, {"quorum", false}});
+  trouble(nodes[0], "standing", 2, "member 1 is known with another disk");
+  trouble(nodes[1], "standing", 2, "member 2 is known with another disk");
+  EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "raftcs force-new-cluster --data DIR");
+}
+
 TEST(Explanation, ReportsTooFewVoters) {
   auto nodes = cluster();
   silence(nodes[0]);

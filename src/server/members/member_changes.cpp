@@ -297,8 +297,8 @@ bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& 
       if (level >= node_.cluster_level) return checked(Status::ok());
       if (level == 0)
         return checked({RAFTCS_ERR_BAD_STATE,
-                        "it has not reported its feature level. It may be unreachable: see "
-                        "raftcs status"});
+                        "it has not reported its feature level. It may be unreachable or "
+                        "stalled: see raftcs status"});
       checked({RAFTCS_ERR_BAD_STATE, "it supports feature level " + std::to_string(level) +
                                          ", but the cluster is at level " +
                                          std::to_string(node_.cluster_level) +

@@ -24,6 +24,11 @@ bool asks_only_for(const wire::PeerOffers& request, std::string_view type) {
   return request.types.size() == 1 && request.types.front().type == type;
 }
 
+bool is_listed_as_voter(const NodeState& node) {
+  const raft::Member* self = raft::find_member(node.raft.membership(), node.identity.node);
+  return self != nullptr && self->role == raft::MemberRole::voter;
+}
+
 }  // namespace
 
 void Offers::ask(std::vector<std::string> types, DurationNs patience, Absent absent, Done done) {
@@ -105,9 +110,10 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
   }
   if (asks_only_for(o, wire::kReadsOffer))  // followers of release 0.9 ask before they read
     return send(e.from, {true, o.round, {{wire::kReadsOffer, 1, 1, false, {}}}});
-  // A witness has no apply thread. That of another member may be busy, while a leader below the
-  // lowest feature level waits for this reply before it serves.
-  if (node_.identity.witness || asks_only_for(o, rsm::kLevelType))
+  // A witness has no apply thread. That of a voter may be busy, while a leader below the lowest
+  // feature level waits for this reply before it serves. A stalled learner must stay silent,
+  // because the reply lets it become a voter.
+  if (node_.identity.witness || (asks_only_for(o, rsm::kLevelType) && is_listed_as_voter(node_)))
     return send(e.from, {true, o.round, {{rsm::kLevelType, 1, rsm::kLevelMax, false, {}}}});
   if (const auto vote = o.types.size() == 1 && vote_on ? vote_on(o.types[0].type) : std::nullopt)
     return send(e.from, {true, o.round, {*vote}});

@@ -80,4 +80,14 @@ TEST_F(NewVoterChecks, ALearnerGetsNoVoteBeforeItHasReportedItsFeatureLevel) {
   EXPECT_TRUE(promote_while_reports_resume().is_ok());
 }
 
+TEST_F(NewVoterChecks, ALearnerGetsNoVoteWhileItsApplyThreadIsStalled) {
+  ASSERT_EQ(c().start_joiner(), 2u);
+  must({addresses(one("add", 2), 2)});
+  c().hold_apply(2);
+  EXPECT_EQ(change(1, {one("promote", 2)}).status.code(), RAFTCS_ERR_BAD_STATE);
+  EXPECT_EQ(voters(), std::vector<uint64_t>{1});
+  c().hold_apply(2, false);
+  EXPECT_TRUE(change(1, {one("promote", 2)}).status.is_ok());
+}
+
 }  // namespace raftcs::test::TEST_FILE

@@ -56,6 +56,10 @@ const raft::Member* Handover::best_successor(const std::optional<raft::Handicap>
   return best == nullptr ? nullptr : raft::find_member(node_.raft.membership(), best->id);
 }
 
+bool Handover::has_willing_successor() const {
+  return std::ranges::any_of(contenders(), [](const auto& each) { return !each.handicap.refuses; });
+}
+
 bool Handover::is_due(HandoverReason reason, Mono now) const {
   return now >= backoff(reason).until && !node_.raft.status().transfer_target;
 }

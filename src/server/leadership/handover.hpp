@@ -39,6 +39,8 @@ class Handover {
   std::vector<raft::Contender> contenders() const;
   // Returns the best target (raft/ranking.hpp) whose handicap is at most `worst`, or null.
   const raft::Member* best_successor(const std::optional<raft::Handicap>& worst = {}) const;
+  // Whether a voter is available that does not refuse leadership, as a drained one does.
+  bool has_willing_successor() const;
 
   // Whether the pause is over and no transfer is in progress. Only a stop need not wait for that.
   bool is_due(HandoverReason reason, Mono now) const;

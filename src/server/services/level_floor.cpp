@@ -25,7 +25,7 @@ Status old_members_condition(const NodeState& node, const MemberOffers& members)
     names += member.has_type() ? " supports levels up to " + std::to_string(member.max)
                                : " has not reported its level";
   }
-  return {RAFTCS_ERR_VERSION_MISMATCH,
+  return {RAFTCS_ERR_BAD_STATE,
           "this node cannot serve as leader: it needs cluster feature level " +
               std::to_string(rsm::kLevelFloor) + ", which no majority of the voters supports (" +
               names + "). Start those members with raftcs 0.9 or later"};

@@ -127,7 +127,7 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
     return clients_.reject(c, m.channel, m.nonce, RejectReason::not_leader, why_not_serving());
   if (const Status allowed = node_.access.to_open(c.key); !allowed.is_ok())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid, allowed.text());
-  if (node_.stopping || (node_.drain == Drain::on && handover_.best_successor()))
+  if (node_.stopping || (node_.drain == Drain::on && handover_.has_willing_successor()))
     return clients_.reject(c, m.channel, m.nonce, RejectReason::draining,
                            "the server is transferring leadership; retry shortly", kOpeningRetryMs);
   // A service is notified only of sessions that start after its creation.

@@ -342,6 +342,21 @@ TEST(Draining, IsRefusedWhenNobodyElseCanLead) {
   EXPECT_TRUE(client.create(1, 1)) << "and nothing has changed";
 }
 
+TEST(Draining, ALeaderOpensSessionsIfAllOtherVotersAreDrainedToo) {
+  NodeHarness cluster(3);
+  const uint64_t first = cluster.wait_for_leader();
+  for (uint64_t id = 1; id <= 3; ++id)
+    if (id != first) {
+      ASSERT_TRUE(cluster.admin(id, "drain").status.is_ok());
+    }
+  cluster.kill(first);
+  cluster.run(10 * kNsPerSecond);
+  const uint64_t last_resort = cluster.wait_for_leader();
+  ASSERT_NE(last_resort, 0u);
+  TestClient client(cluster, last_resort);
+  EXPECT_TRUE(client.create(1, 1));
+}
+
 TEST(Draining, WaitsUntilItIsKnownWhoLeads) {
   NodeHarness alone;
   EXPECT_EQ(alone.admin(1, "drain").status.code(), RAFTCS_ERR_BAD_STATE) << "it has just begun";

@@ -82,6 +82,7 @@ class Isolated(unittest.TestCase):
     def test_a_leaking_or_crashing_process_is_replaced(self):
         settings = (APART, 'plugins.memory_bytes=80000000', 'snapshot.entries=20')
         with support.Cluster(1, settings, plugins=()) as cluster:
+            cluster.must('table', 'quota')  # answered once the initial services are chosen
             shutil.copy(os.path.join(HOSTILE, 'sum_leaks.so'), cluster.plugins)
             self.assertEqual(
                 cluster.cli('service', 'create', 'sum', 'org.test.sum').returncode, 0)

@@ -63,6 +63,7 @@ class TwoFilesOfOneType(unittest.TestCase):
             files = json.loads(cluster.cli('-o', 'json', 'plugin', 'list').stdout)
             return {f['file']: f['state'] for f in files}
         with support.Cluster(1, plugins=()) as cluster:
+            cluster.must('table', 'quota')  # answered once the initial services are chosen
             shutil.copy(os.path.join(hostile, 'sum_1.so'), os.path.join(cluster.plugins, 'sum.so'))
             self.assertEqual(states(), {'sum.so': 'loaded'})
             shutil.copy(os.path.join(hostile, 'sum_2.so'),

@@ -120,6 +120,7 @@ class NewPlugins(unittest.TestCase):
     def test_a_program_with_worker_protocol_1_serves_only_its_deterministic_service(self):
         with TableCluster(1) as cluster:
             cluster.found((1,))
+            cluster.must('table', 'quota')  # answered once the initial services are chosen
             cluster.install(1, 'old.run', OLD_WORKER)
             cluster.must('service', 'create', 'plain', 'org.test.deterministic')
             self.assertEqual(cluster.must('invoke', 'plain', 'double', 4).stdout, '8\n')

@@ -3,8 +3,12 @@
 # Each folder of src/ is one static library that links only the folders it may include
 # (docs/internals/architecture.md); tests/lint/tidy checks the same rule on the sources. libraftcs.so is
 # made of src/capi and what it needs, and exports exactly the names of src/capi/raftcs.map.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(raftcs VERSION 0.10.0 LANGUAGES C CXX)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "raftcs needs GCC 16, but ${CMAKE_CXX_COMPILER} is GCC "
+    "${CMAKE_CXX_COMPILER_VERSION}. Set CC and CXX to a newer one, and use a new build directory.")
+endif()
 
 # Inside another project, only the library is defined, and only what that project links is built.
 option(RAFTCS_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -25,11 +29,11 @@ else()
 endif()
 option(RAFTCS_UNITY "Several sources of a folder in one compilation: a library from nothing is built in half the time" ${builds_once})
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
-set(CMAKE_C_STANDARD 99)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)

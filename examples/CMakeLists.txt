@@ -3,7 +3,7 @@
 #   cmake -S examples -B build/examples                          an installed one
 #   cmake -S examples -B build/examples -DRAFTCS_SOURCE=..       a folder with its source
 #   cmake -S examples -B build/examples -DRAFTCS_GIT=URL         its repository
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(raftcs_examples LANGUAGES C CXX)
 set(CMAKE_C_STANDARD 99)
 

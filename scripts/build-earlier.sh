@@ -25,7 +25,7 @@ build_release() (
   work=$(mktemp -d "$out.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   git archive --prefix=source/ "$release" | tar -xmC "$work"
-  compiler=$(command -v clang++ || echo "${CXX:-c++}")  # clang is faster without optimisation
+  compiler=$(command -v clang++-22 || echo "${CXX:-c++}")  # clang is faster without optimisation
   {
     cmake -S "$work/source" -B "$work/build" -G Ninja --log-level=WARNING -DCCACHE=OFF \
       -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-DNDEBUG \

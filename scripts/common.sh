@@ -19,8 +19,7 @@ configure() {
   if [[ $preset =~ ^(release|mutants)$ && $compiler != *clang* ]]; then
     flags+=' --param=ggc-min-heapsize=2097152'
   fi
-  if [[ $compiler == *'(Debian 12.2.'* && $(uname -m) == x86_64 &&
-        $(clang++ -dumpversion 2>/dev/null || echo 14.) == 14.* &&
+  if [[ $("${CXX:-c++}" -dumpfullversion 2>/dev/null) == 16.2.* && $(uname -m) == x86_64 &&
         $(javac -version 2>/dev/null || echo javac 17.) == 'javac 17.'* ]]; then
     werror=ON
   fi
@@ -41,7 +40,7 @@ configure_release() {
   local has_clang=ON
   # Hundreds of test processes import the binding, and would each compile it for half a second.
   python3 -m compileall -qq bindings/python/raftcs
-  command -v clang++ >/dev/null || has_clang=OFF
+  command -v clang++-22 >/dev/null || has_clang=OFF
   configure release build/release -DRAFTCS_TESTS=ON -DRAFTCS_TESTS_BY_CLANG=$has_clang \
     -DRAFTCS_EDITED= ${test_python:+"-DPython3_EXECUTABLE=$test_python"}
 }

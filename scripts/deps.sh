@@ -10,14 +10,14 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 
 run_packages=(
-  g++ cmake ninja-build pkg-config make ccache
+  libc6-dev ninja-build pkg-config make ccache
   libzmq3-dev libmsgpack-cxx-dev libboost-dev libsqlite3-dev libmpfr-dev libssl-dev libedit-dev
   libspdlog-dev libfmt-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   python3 libpython3-dev dpkg-dev file
 )
-test_packages=(clang libgtest-dev libcmocka-dev librapidcheck-dev binutils)
+test_packages=(clang-22 libgtest-dev libcmocka-dev librapidcheck-dev binutils)
 full_packages=(
-  libclang-rt-dev llvm  # the sanitizers, and function names in their reports
+  libclang-rt-22-dev llvm-22  # the sanitizers, and function names in their reports
   python3-pip iproute2 iptables nftables
   systemd-container adduser  # the Debian packages are installed in a container
   doxygen  # the C reference
@@ -25,7 +25,7 @@ full_packages=(
   meson  # a project that links the installed library
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
-  clang-format clang-tidy flake8 mypy shellcheck valgrind gdb strace
+  clang-format-22 clang-tidy-22 flake8 mypy shellcheck valgrind gdb strace
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml python3-jsonschema curl openssl  # the gateway's description, its page and TLS
   librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding

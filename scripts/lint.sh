@@ -11,7 +11,7 @@ if [[ $# -gt 1 || ${1:-} == -* ]]; then
   echo "usage: lint.sh [BASE]" >&2
   exit 2
 fi
-for tool in clang-format clang-tidy flake8 mypy shellcheck; do
+for tool in clang-format-22 clang-tidy-22 flake8 mypy shellcheck; do
   command -v $tool >/dev/null ||
     { echo "lint.sh: $tool is not installed; run scripts/deps.sh full" >&2; exit 1; }
 done

@@ -19,7 +19,7 @@ function(rcs_compile_quickly target)
   target_compile_options(${target} PRIVATE -O0)
   if(RAFTCS_TESTS_BY_CLANG AND CCACHE AND RAFTCS_UNITY)
     set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_COMPILER=clang++ ${CCACHE})
+      ${CMAKE_COMMAND} -E env CCACHE_COMPILER=clang++-22 ${CCACHE})
     # It gets the options that are meant for g++.
     target_compile_options(${target} PRIVATE
       $<$<COMPILE_LANGUAGE:CXX>:-Qunused-arguments -Wno-unknown-warning-option>)
@@ -38,7 +38,7 @@ endfunction()
 # without it: they parse GoogleTest once anyway, and ccache could not share them between checkouts.
 set(gtest_pch ${CMAKE_CURRENT_BINARY_DIR}/gtest.pch)
 add_custom_command(OUTPUT ${gtest_pch} DEPENDS support/precompiled.hpp VERBATIM COMMAND_EXPAND_LISTS
-  COMMAND clang++ -std=c++20 -fPIE -fvisibility=hidden -fvisibility-inlines-hidden -DNDEBUG
+  COMMAND clang++-22 -std=c++23 -fPIE -fvisibility=hidden -fvisibility-inlines-hidden -DNDEBUG
     "$<TARGET_PROPERTY:GTest::gtest,INTERFACE_COMPILE_OPTIONS>"  # as the tests get them
     -fpch-instantiate-templates -x c++-header ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled.hpp
     -o ${gtest_pch})

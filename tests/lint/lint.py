@@ -85,11 +85,11 @@ def tidy(root, paths, folder, *options):
         path = os.path.join(folder, paths[0].replace('/', '-'))
         pathlib.Path(path).write_text(source, 'utf-8')
         shown = '(' + '|'.join(map(re.escape, paths)) + ')$'
-    language, standard = ('c++', 'c++20') if path.endswith(('.cpp', '.hpp')) else ('c', 'c11')
+    language, standard = ('c++', 'c++23') if path.endswith(('.cpp', '.hpp')) else ('c', 'c23')
     flags = ['-std=' + standard, '-DSQLITE_ENABLE_PREUPDATE_HOOK',
              '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
              '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
-    tool = ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
+    tool = ['clang-tidy-22', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
             '--header-filter=' + shown, *options]
     of_clang = ['--', *flags, '-Wreserved-identifier', *ANALYZER_BUDGET]
     receipt = Receipt(root, tool + of_clang, ['cc', *flags, '-x', language, '-'], source,
@@ -113,10 +113,10 @@ def main(stack):
         typed = [folder for folder in TYPED if any(path.startswith(folder) for path in chosen)]
     print(f'{kind}: {len(new)} files', flush=True)
     if kind == 'cpp' and new and '--format' in chosen:
-        run(root, ['clang-format', '-i', *new])
+        run(root, ['clang-format-22', '-i', *new])
     commands, jobs = [], []
     if kind == 'cpp' and new:
-        commands = [['clang-format', '--dry-run', '--Werror', *new]]
+        commands = [['clang-format-22', '--dry-run', '--Werror', *new]]
         tidied = [path for path in new
                   if path.endswith(('.c', '.cpp')) and not path.startswith(UNTIDIED)]
         folder = stack.enter_context(tempfile.TemporaryDirectory())

@@ -85,7 +85,7 @@ class Installation(Installed):
         found, source, *_, target, plugin = filter(
             None, blocks(self.page, 'From CMake', 'cmake')[0].splitlines())
         self.assertTrue(source.startswith('add_subdirectory'), 'tests/interface/install tests this')
-        self.write('CMakeLists.txt', 'cmake_minimum_required(VERSION 3.22)\nproject(page C)\n'
+        self.write('CMakeLists.txt', 'cmake_minimum_required(VERSION 4.4)\nproject(page C)\n'
                    f'{found}\nadd_executable(program program.c)\n{target}\n{plugin}\n')
         self.script('cmake -S . -B built && cmake --build built && ls built/tickets.so')
 

@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-PROJECT = f'''cmake_minimum_required(VERSION 3.20)
+PROJECT = f'''cmake_minimum_required(VERSION 4.4)
 project(manual NONE)
 set(CMAKE_INSTALL_DATADIR share)
 include([[{ROOT}/cmake/RaftcsManual.cmake]])

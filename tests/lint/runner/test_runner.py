@@ -12,7 +12,7 @@ SOURCE = pathlib.Path(__file__).resolve().parents[3]
 COPIED = ('.ci/run', 'CMakePresets.json', 'cmake/RaftcsTiers.cmake', 'scripts/test.sh',
           'scripts/release-check.sh',
           'scripts/common.sh', 'scripts/build-earlier.sh', 'tests/lint/runner/summary.py')
-PROJECT = '''cmake_minimum_required(VERSION 3.22)
+PROJECT = '''cmake_minimum_required(VERSION 4.4)
 project(tiny NONE)
 enable_testing()
 include(cmake/RaftcsTiers.cmake)

@@ -1,5 +1,5 @@
 # A user's project that builds only the client, from the raftcs repository.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(client LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(raftcs GIT_REPOSITORY ${RAFTCS_GIT} GIT_TAG main)

@@ -1,5 +1,5 @@
 # Links an installed raftcs in both ways.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(consumer C)
 find_package(raftcs REQUIRED)
 add_executable(shared main.c)

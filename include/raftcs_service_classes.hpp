@@ -350,9 +350,8 @@ template <class... Entries, class Entry>
 inline constexpr bool kHasEntry<const std::tuple<Entries...>, Entry> =
     (std::is_same_v<Entries, Entry> || ...);
 template <class T, class Entry>
-inline constexpr bool kListsEntry = requires {
-  requires kHasEntry<const std::remove_cvref_t<decltype(T::kMethods)>, Entry>;
-};
+inline constexpr bool kListsEntry =
+    requires { requires kHasEntry<const std::remove_cvref_t<decltype(T::kMethods)>, Entry>; };
 
 template <class Entry>
 inline constexpr bool kIsTask = false;

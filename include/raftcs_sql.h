@@ -133,7 +133,7 @@ RAFTCS_API int raftcs_sql_reset(raftcs_sql_stmt_t* stmt);
 
 typedef void (*raftcs_sql_destructor_t)(void*);
 #define RAFTCS_SQL_STATIC ((raftcs_sql_destructor_t)0)
-#define RAFTCS_SQL_TRANSIENT ((raftcs_sql_destructor_t)-1)
+#define RAFTCS_SQL_TRANSIENT ((raftcs_sql_destructor_t) - 1)
 
 /* `i` starts at 1. Strings and blobs are copied, and a `destructor` is called at once. */
 RAFTCS_API int raftcs_sql_bind_null(raftcs_sql_stmt_t* stmt, int i);

@@ -303,7 +303,7 @@ class Table<Key, Row>::Scan {
   explicit Scan(detail::typed::RawTable& table) : range_(&table) {}
 
   template <class... Parts>
-  Scan with(std::string Range::*bound, const Parts&... parts) const {
+  Scan with(std::string Range::* bound, const Parts&... parts) const {
     Scan other = *this;
     detail::typed::RowWriter writer;
     if constexpr (sizeof...(Parts) == 1)

@@ -31,14 +31,12 @@ constexpr bool takes_initializers(std::index_sequence<kAt...>) {
 
 // The members of such a struct can be counted by the initializers that it takes.
 template <class T>
-concept PlainStruct = std::is_aggregate_v<T> && !requires {
-  T{AnyBaseOf<T>{}};
-};
+concept PlainStruct = std::is_aggregate_v<T> && !requires { T{AnyBaseOf<T>{}}; };
 #pragma GCC diagnostic pop
 
 template <class T>
-concept ListsAllMembers = PlainStruct<T> &&
-    (!takes_initializers<T>(std::make_index_sequence<kFieldCount<T> + 1>()));
+concept ListsAllMembers =
+    PlainStruct<T> && (!takes_initializers<T>(std::make_index_sequence<kFieldCount<T> + 1>()));
 
 // Writes records by position, and scalars in their shortest form, which the library only copies.
 class RowWriter {

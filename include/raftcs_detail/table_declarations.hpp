@@ -63,9 +63,7 @@ template <class T>
 }
 
 template <class T>
-concept IsInitializedAtCompileTime = requires {
-  typename std::bool_constant<(void(T{}), true)>;
-};
+concept IsInitializedAtCompileTime = requires { typename std::bool_constant<(void(T{}), true)>; };
 // Not every compiler can evaluate a std::string, and a declaration must not depend on that.
 template <class T>
 concept HasConstantDefaults = std::is_trivially_destructible_v<T> && IsInitializedAtCompileTime<T>;

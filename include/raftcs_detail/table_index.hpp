@@ -121,7 +121,7 @@ class IndexRange {
   friend class BasicIndex;
 
   template <class... Parts>
-  IndexRange with(std::string ScanRange::*bound, const Parts&... parts) const {
+  IndexRange with(std::string ScanRange::* bound, const Parts&... parts) const {
     static_assert(sizeof...(Parts) > 0, "give a value for the first field of the index");
     IndexRange other = *this;
     const auto values = typed::as_field<std::tuple<Fields..., Key>>(std::tie(parts...));
@@ -133,7 +133,7 @@ class IndexRange {
 };
 
 template <class Service, class Key, class Row>
-std::type_identity<std::tuple<Key, Row>> key_and_row_of(Table<Key, Row> Service::*table);
+std::type_identity<std::tuple<Key, Row>> key_and_row_of(Table<Key, Row> Service::* table);
 
 template <bool kUnique, auto kTable, auto... kFields>
 class BasicIndex {
@@ -186,9 +186,7 @@ class BasicIndex {
 };
 
 template <class T>
-concept IndexMember = requires {
-  T::kIsUniqueIndex;
-};
+concept IndexMember = requires { T::kIsUniqueIndex; };
 template <class Members>
 inline constexpr bool kListsIndex = false;
 template <class... Members>

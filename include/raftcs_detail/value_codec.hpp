@@ -59,9 +59,7 @@ using Deferred = typename Dependent<T, Parameter>::Type;
 template <class T>  // whether a plain char is signed depends on the machine
 concept Integer = std::is_integral_v<T> && !std::is_same_v<T, bool> && !std::is_same_v<T, char>;
 template <class T>
-concept Record = requires {
-  T::raftcs_field_names();
-};
+concept Record = requires { T::raftcs_field_names(); };
 template <class T>
 concept Sequence = kIs<T, std::vector> || kIs<T, std::deque> || kIs<T, std::set>;
 template <class T>
@@ -74,9 +72,7 @@ enum class Use { call, state };
 template <class T>
 struct Format {};
 template <class T>
-concept Formatted = requires(const T& value) {
-  Format<T>::write(value);
-};
+concept Formatted = requires(const T& value) { Format<T>::write(value); };
 
 // Which fields a record in the state has. A digest has all, so that it does not depend on defaults.
 enum class Form { snapshot, stored_default, digest };
@@ -168,8 +164,7 @@ constexpr uint32_t layout_hash() {
       ((hash =
             hash * 131 + layout_hash<std::remove_cvref_t<std::tuple_element_t<kAt, T>>, Open...>()),
        ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else if constexpr (Sequence<T> || kIs<T, std::map> || kIs<T, std::optional>) {
     hash = layout_hash<typename T::value_type, Open...>();
   }
@@ -483,7 +478,8 @@ concept HasMovableElements =
 
 // A record with members that are not listed may point into its own, new elements.
 template <class T>
-concept CanReuseElements = HasMovableElements<T> || Tuple<T> || kIs<T, std::optional> ||
+concept CanReuseElements =
+    HasMovableElements<T> || Tuple<T> || kIs<T, std::optional> ||
     (Record<T> && (!HasRoomForPointer<T> || sizeof(T) == listed_size<T>(true)));
 
 // A restore fills a tuple's containers in place, so their comparators must stay there.
@@ -492,8 +488,7 @@ void move_reusable([[maybe_unused]] T& from, [[maybe_unused]] T& to) {
   if constexpr (Tuple<T>) {
     [&]<size_t... kAt>(std::index_sequence<kAt...>) {
       (typed::move_reusable(std::get<kAt>(from), std::get<kAt>(to)), ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else if constexpr (CanReuseElements<T>) {
     to = std::move(from);
   }
@@ -515,8 +510,7 @@ void reuse_elements([[maybe_unused]] T& restored, [[maybe_unused]] T& original) 
   } else if constexpr (Tuple<T>) {
     [&]<size_t... kAt>(std::index_sequence<kAt...>) {
       (typed::reuse_elements(std::get<kAt>(restored), std::get<kAt>(original)), ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else if constexpr (kIs<T, std::optional>) {
     if (restored && original) typed::reuse_elements(*restored, *original);
   } else if constexpr (kIs<T, std::map>) {

@@ -357,9 +357,7 @@ struct Format<std::array<T, kSize>> {
 };
 
 template <class T>
-concept NamedEnum = std::is_enum_v<T> && requires(T value) {
-  raftcs_enum_values(value);
-};
+concept NamedEnum = std::is_enum_v<T> && requires(T value) { raftcs_enum_values(value); };
 
 template <NamedEnum T>
 struct Format<T> {

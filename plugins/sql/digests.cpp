@@ -156,10 +156,10 @@ template <class Word>
 void sha2(const Call& call, std::array<Word, 8> state, size_t bytes) {
   if (call.has_null()) return;
   using T = Turns<Word>;
-  const auto turned = [](Word x, const int(&by)[3]) {
+  const auto turned = [](Word x, const int (&by)[3]) {
     return std::rotr(x, by[0]) ^ std::rotr(x, by[1]) ^ std::rotr(x, by[2]);
   };
-  const auto mixed = [](Word x, const int(&by)[3]) {
+  const auto mixed = [](Word x, const int (&by)[3]) {
     return std::rotr(x, by[0]) ^ std::rotr(x, by[1]) ^ (x >> by[2]);
   };
   each_block<Word, std::endian::big>(call.text(0), [&](auto words) {

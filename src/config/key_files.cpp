@@ -39,7 +39,7 @@ Result<std::string> read_permitted_file(const std::string& path) {
   if (::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) == 0 || errno != EACCES)
     return read_file(path);
   const std::string user = path + ": the user '" + user_name() + "' may not ";
-  struct stat about {};
+  struct stat about{};
   if (::stat(path.c_str(), &about) != 0)
     return {RAFTCS_ERR_IO, user + "access a parent directory: move the file to another directory"};
   return {RAFTCS_ERR_IO,
@@ -93,7 +93,7 @@ Status write_file(const std::string& path, const std::string& text, mode_t mode)
 
 // Group access is never checked, because that is how a service reads a key that root owns.
 bool is_world_accessible(mode_t what, const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   return ::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & what) != 0;
 }
 

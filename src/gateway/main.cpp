@@ -56,7 +56,7 @@ size_t take_all_descriptors() {
 }
 
 void check_secret_file(const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   if (::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) &&
       (about.st_mode & (S_IROTH | S_IWOTH)) != 0)
     throw Failure(tools::kUsage, path +

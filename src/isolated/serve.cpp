@@ -297,7 +297,7 @@ class Serving {
   }
 
   using Hook = raftcs_status_t (*)(void*, const raftcs_session_event_t*, const raftcs_sink_t*);
-  Hook service_function(Hook raftcs_sm_type_t::*member) const {
+  Hook service_function(Hook raftcs_sm_type_t::* member) const {
     return service_.type == nullptr ? nullptr : rsm::function_of(*service_.type, member);
   }
 

@@ -24,7 +24,7 @@ constexpr size_t kFreeBlocksMin = 64;   // and as many inodes
 std::string private_folder() {
   const char* const parents[] = {std::getenv("TMPDIR"), "/tmp", "/dev/shm"};
   for (const char* parent : parents) {
-    struct statvfs space {};
+    struct statvfs space{};
     if (parent == nullptr || parent[0] != '/' || std::strlen(parent) > kFolderBytesMax ||
         ::statvfs(parent, &space) != 0)
       continue;

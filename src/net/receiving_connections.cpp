@@ -20,7 +20,7 @@ constexpr size_t kCheckedAtOnceMax = 1'000;
 constexpr uint64_t kPartBytes = 256;  // more than heartbeats account for
 
 uint64_t inode_of(int fd) {
-  struct stat about {};
+  struct stat about{};
   return ::fstat(fd, &about) == 0 ? about.st_ino : 0;
 }
 

@@ -11,16 +11,16 @@
 namespace raftcs::plugin {
 
 bool is_world_writable(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   if (::stat(path.c_str(), &file) != 0 || (file.st_mode & S_IWOTH) == 0) return false;
-  struct statvfs mount {};
+  struct statvfs mount{};
   return ::statvfs(path.c_str(), &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0;
 }
 
 bool is_world_writable(int descriptor) {
-  struct stat file {};
+  struct stat file{};
   if (::fstat(descriptor, &file) != 0 || (file.st_mode & S_IWOTH) == 0) return false;
-  struct statvfs mount {};
+  struct statvfs mount{};
   return ::fstatvfs(descriptor, &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0;
 }
 

@@ -65,7 +65,7 @@ class WrappedType {
 
   static Instance& in(void* sm) { return *static_cast<Instance*>(sm); }
 
-  template <SessionHook raftcs_sm_type_t::*kHook>
+  template <SessionHook raftcs_sm_type_t::* kHook>
   static raftcs_status_t session_hook(void* sm, const raftcs_session_event_t* event,
                                       const raftcs_sink_t* sink) {
     return in(sm).call([&] { return (in(sm).type().*kHook)(in(sm).sm(), event, sink); });

@@ -27,8 +27,7 @@ class Run {
       earlier->read_files(fs, files);
       earlier->leave_out(source.skips);
       Comparison comparison(*earlier, *side, options_.service);
-      RCS_TRY(comparison.run(
-          source, to_, [&](const Step& step) { pass(step); }, &tally_));
+      RCS_TRY(comparison.run(source, to_, [&](const Step& step) { pass(step); }, &tally_));
       if (!differs_) RCS_TRY(check_hosts(*side));
     }
     say(StepKind::end, to_, tally_.text());

@@ -22,9 +22,8 @@ void RealServer::start_service_lanes() {
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= report_at_; },
                         [this] { return end_lanes_.load(); });
   apply_lane_->set_clock(sys::mono_now);
-  apply_lane_->set_memory_meter([] {
-    return FreeMemory{sys::resident_usage(), sys::free_address_space_bytes()};
-  });
+  apply_lane_->set_memory_meter(
+      [] { return FreeMemory{sys::resident_usage(), sys::free_address_space_bytes()}; });
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,

@@ -50,7 +50,7 @@ class Zeros {
 
 // These two file systems write in place, and keep the page cache coherent for concurrent readers.
 bool is_on_ext4_or_xfs(int fd) {
-  struct statfs info {};
+  struct statfs info{};
   return ::fstatfs(fd, &info) == 0 &&
          (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
 }
@@ -89,7 +89,7 @@ int DirectWriter::finish(int error, uint64_t end) {
 bool DirectWriter::begin() {
   if (is_on_) return true;
   if (!is_possible_) is_possible_ = is_on_ext4_or_xfs(fd_);
-  struct stat info {};
+  struct stat info{};
   if (!*is_possible_ || ::fstat(fd_, &info) != 0) return false;
   file_bytes_ = static_cast<uint64_t>(info.st_size);
   is_on_ = ::fcntl(fd_, F_SETFL, O_DIRECT) == 0;

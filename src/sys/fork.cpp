@@ -16,7 +16,7 @@ namespace {
 using InodeId = std::pair<dev_t, ino_t>;
 
 InodeId inode_of(int fd) {
-  struct stat st {};
+  struct stat st{};
   return ::fstatat(fd, "", &st, AT_EMPTY_PATH) == 0 ? InodeId(st.st_dev, st.st_ino) : InodeId();
 }
 

@@ -9,7 +9,7 @@ namespace raftcs::sys {
 namespace {
 
 std::pair<dev_t, ino_t> working_directory_id() {
-  struct stat info {};
+  struct stat info{};
   if (::stat(".", &info) != 0) return {};
   return {info.st_dev, info.st_ino};
 }

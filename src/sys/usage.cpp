@@ -69,7 +69,7 @@ uint64_t allocated_bytes(const std::string& path) {
   for (std::vector<std::string> todo{path}; !todo.empty();) {
     const std::string next = std::move(todo.back());
     todo.pop_back();
-    struct stat info {};
+    struct stat info{};
     if (::lstat(next.c_str(), &info) != 0 || !counted.insert(info.st_ino).second) continue;
     bytes += static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes;
     const std::unique_ptr<DIR, int (*)(DIR*)> directory(

@@ -101,7 +101,7 @@ void Memory::discard(Offset offset, uint64_t bytes) const {
 }
 
 uint64_t Memory::resident_bytes() const {
-  struct stat file {};
+  struct stat file{};
   if (::fstat(writer_ != 0 ? for_writer_.get() : fd(), &file) != 0) return 0;
   return static_cast<uint64_t>(file.st_blocks) * kStatBlockBytes;
 }

@@ -20,7 +20,7 @@ using tables::Out;
 constexpr std::string_view kMark = "run#";
 constexpr size_t kMarkDigits = 8;
 constexpr DurationNs kQuickCallNs = 100'000;
-constexpr uint32_t ChainCall::*kCallNumbers[] = {
+constexpr uint32_t ChainCall::* kCallNumbers[] = {
     &ChainCall::cost_ms, &ChainCall::reply_bytes,    &ChainCall::row_bytes,    &ChainCall::pushes,
     &ChainCall::timers,  &ChainCall::timer_after_ms, &ChainCall::timer_cost_ms};
 

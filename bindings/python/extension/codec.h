@@ -79,8 +79,7 @@ extern PyType_Spec batch_spec;
 #define ALWAYS_INLINE inline __attribute__((always_inline))
 
 /* A slot holds a function as a void*. POSIX allows that, but ISO C does not. */
-#define SLOT(name, function) \
-  { name, __extension__(void*)(function) }
+#define SLOT(name, function) {name, __extension__(void*)(function)}
 
 static inline newfunc new_of(PyObject* cls) {
   return __extension__(newfunc) PyType_GetSlot((PyTypeObject*)cls, Py_tp_new);

@@ -50,7 +50,7 @@ bool is_stream(const std::string& name, const struct stat& about) {
 }
 
 Destination stream_of(const std::string& name, int number) {
-  struct stat about {};
+  struct stat about{};
   const int own = ::fcntl(number, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   if (own < 0 || ::fstat(own, &about) != 0) fail_with_errno("cannot write to " + name);
   // An open file counts as a stream too, and is written at its current offset.
@@ -71,7 +71,7 @@ Destination destination_of(const std::string& name) {
       path = path.parent_path() / fs::read_symlink(path, error);
       continue;
     }
-    struct stat about {};
+    struct stat about{};
     if (::stat(path.c_str(), &about) != 0 || !is_stream(name, about)) return {path, -1};
     const int own = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);  // waits for a reader
     if (own < 0) fail_with_errno("cannot write to " + name);

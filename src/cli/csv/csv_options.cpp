@@ -7,8 +7,7 @@ namespace tools {
 
 void add_csv_options(CLI::App& command, CsvOptions& options, CLI::Option* needed) {
   const auto add_flag = [&](const char* name, auto& field, auto value, const char* about) {
-    CLI::Option* flag = command.add_flag_callback(
-        name, [&field, value] { field = value; }, about);
+    CLI::Option* flag = command.add_flag_callback(name, [&field, value] { field = value; }, about);
     return needed == nullptr ? flag : flag->needs(needed);
   };
   command.add_option("--encoding", options.encoding, "such as utf-16; default: UTF-8")

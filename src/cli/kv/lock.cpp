@@ -38,10 +38,10 @@ struct LockOptions {
 volatile sig_atomic_t g_signal = 0;  // the last signal that is not forwarded yet
 
 void catch_signals() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int number) { g_signal = number; };
   for (int each : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
-    struct sigaction before {};
+    struct sigaction before{};
     sigaction(each, nullptr, &before);
     if (before.sa_handler != SIG_IGN) sigaction(each, &action, nullptr);  // nohup ignores it
   }

@@ -10,12 +10,12 @@ namespace {
 volatile sig_atomic_t g_interrupted = 0;
 
 void handle_interrupts(void (*handler)(int), bool once) {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = handler;
   if (once) action.sa_flags = static_cast<int>(SA_RESETHAND);
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
-  struct sigaction before {};
+  struct sigaction before{};
   sigaction(SIGHUP, nullptr, &before);
   if (before.sa_handler != SIG_IGN) sigaction(SIGHUP, &action, nullptr);  // nohup ignores it
 }

@@ -27,10 +27,10 @@ void fork_behind_shell_job() {
     return;
   }
   g_behind = child;
-  struct sigaction pass_on {};
+  struct sigaction pass_on{};
   pass_on.sa_handler = [](int number) { kill(g_behind, number); };
   for (const int each : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
-    struct sigaction before {};
+    struct sigaction before{};
     sigaction(each, nullptr, &before);
     if (before.sa_handler != SIG_IGN) sigaction(each, &pass_on, nullptr);  // nohup ignores it
   }

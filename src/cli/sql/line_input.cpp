@@ -18,7 +18,7 @@ namespace {
 constexpr int kHistoryLines = 1'000;
 
 sigjmp_buf g_before_line;
-struct sigaction g_at_other_times {};
+struct sigaction g_at_other_times{};
 
 // Ctrl-C discards the line being typed; at other times it ends the program. A signal that arrives
 // before the read blocks would not interrupt it, so the handler uses siglongjmp. The jump skips no
@@ -29,7 +29,7 @@ char* type_line(const char* prompt, bool* given_up) {
     *given_up = true;
     return nullptr;
   }
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { siglongjmp(g_before_line, 1); };
   sigaction(SIGINT, &action, &g_at_other_times);
   char* const line = readline(prompt);

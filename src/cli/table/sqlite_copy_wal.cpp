@@ -28,7 +28,7 @@ void report_lock_wait(int64_t attempts) {
 
 // SQLite's file format reserves these bytes for locks. Looking at them disturbs no reader.
 bool is_locked_by_other_process(int fd) {
-  struct flock range {};
+  struct flock range{};
   range.l_type = F_WRLCK;
   range.l_whence = SEEK_SET;
   range.l_start = off_t{1} << 30;
@@ -48,7 +48,7 @@ bool is_in_wal_mode(sqlite3* db) {
 
 // SQLite gives these files the permissions of the database, but only root also gives its group.
 void give_group_to_wal_files(sqlite3* db, int fd) {
-  struct stat status {};
+  struct stat status{};
   if (fstat(fd, &status) != 0) return;
   const std::string path = sqlite3_db_filename(db, "main");
   for (const char* ending : {"-wal", "-shm"})  // fails unless this user is in the group

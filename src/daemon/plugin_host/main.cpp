@@ -43,8 +43,8 @@ bool end_with(pid_t node) {
 
 // Prefers the file's real path, so that it finds neighbouring files, unless it was replaced.
 const char* name_of_file(const char* path) {
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   const bool is_same = fstat(kFileDescriptor, &opened) == 0 && stat(path, &named) == 0 &&
                        opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
   return is_same ? path : kFile;

@@ -47,7 +47,7 @@ inline void write_backtrace_on_crash() {
     sigaltstack(&alternate, nullptr);
   }
   for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT}) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (sigaction(fault, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
     action.sa_handler = write_backtrace_and_die;
     action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);

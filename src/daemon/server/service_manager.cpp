@@ -19,7 +19,7 @@ void tell_service_manager(const std::string& state) {
 
 bool logs_to_journal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
-  struct stat err {};
+  struct stat err{};
   return stream != nullptr && fstat(STDERR_FILENO, &err) == 0 &&
          std::to_string(err.st_dev) + ":" + std::to_string(err.st_ino) == stream;
 }

@@ -109,7 +109,7 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_service_hook_refusals_total", "counter",
            "Timers and session hooks that ended with a refusal while this member was the leader.");
   each_timers([](const TimerFacts& t) { return t.refusals; });
-  const auto each_table = [&](uint64_t TableFacts::*value) {
+  const auto each_table = [&](uint64_t TableFacts::* value) {
     for (const ServiceFacts& s : f.services)
       for (const TableFacts& table : s.tables)
         w.sample(label("service", s.name) + "," + label("table", table.name), table.*value);
@@ -217,7 +217,7 @@ void write_index_metrics(Writer& w, const Facts& f) {
 }
 
 void write_watch_metrics(Writer& w, const Facts& f) {
-  const auto each_service = [&](uint64_t WatchFacts::*value) {
+  const auto each_service = [&](uint64_t WatchFacts::* value) {
     for (const ServiceFacts& s : f.services)
       if (s.watches) w.sample(label("service", s.name), *s.watches.*value);
   };
@@ -354,7 +354,7 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
 }
 
 void write_files(Writer& w, const Facts& f) {  // write_log() has their sizes
-  const auto each = [&](uint64_t FilesFacts::*value) {
+  const auto each = [&](uint64_t FilesFacts::* value) {
     for (const auto& [service, files] : f.service_files())
       w.sample(label("service", service), files.*value);
   };
@@ -377,7 +377,7 @@ void write_files(Writer& w, const Facts& f) {  // write_log() has their sizes
   w.family("raftcs_service_files_merged_bytes", "gauge",
            "Bytes written so far by the state-file merge in progress.");
   each(&FilesFacts::merged_bytes);
-  const auto each_copy = [&](uint64_t FilesCopy::*value) {
+  const auto each_copy = [&](uint64_t FilesCopy::* value) {
     for (const auto& [service, files] : f.service_files())
       for (const FilesCopy& copy : files.copies)
         w.sample(label("service", service) + "," +

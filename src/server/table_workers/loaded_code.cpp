@@ -47,7 +47,7 @@ constexpr const char* kNoExecutableCopyText =
 
 Result<std::string> read_code(const sys::Descriptor& file) {
   constexpr off_t kCodeBytesMax = 1 << 30;
-  struct stat status {};
+  struct stat status{};
   if (::fstat(file.get(), &status) != 0) return code_io_error("it cannot be read: ");
   if (status.st_size > kCodeBytesMax) return Status(RAFTCS_ERR_TOO_LARGE, "it exceeds 1 GiB");
   std::string bytes(static_cast<size_t>(status.st_size), '\0');
@@ -190,7 +190,7 @@ class EmbeddedCode final : public LoadedCode {
 }  // namespace
 
 std::optional<FileStamp> stamp_of(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   if (::stat(path.c_str(), &file) != 0) return std::nullopt;
   return FileStamp{{file.st_dev, file.st_ino, static_cast<uint64_t>(file.st_size),
                     file.st_mtim.tv_sec, file.st_mtim.tv_nsec},

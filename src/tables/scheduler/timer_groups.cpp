@@ -169,9 +169,9 @@ void TimerGroups::yield_after(Mono since, Mono now) {
 
 bool TimerGroups::must_yield(TimerGroupId id, Mono now) const {
   return now < yields_until_ && groups_.at(id).has_failed &&
-         std::ranges::any_of(groups_, [](const auto& each) {
-           return !each.second.has_failed && each.second.is_busy();
-         });
+         std::ranges::any_of(
+             groups_,
+             [](const auto& each) { return !each.second.has_failed && each.second.is_busy(); });
 }
 
 }  // namespace raftcs::tables

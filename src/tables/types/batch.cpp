@@ -149,9 +149,8 @@ bool decode(const Bytes& message, std::vector<CallResult>* results) {
   read_each(in, results, [&] {
     CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), read_blob(in),
                       read_blob(in)};
-    read_each(in, &result.pushes, [&] {
-      return rsm::Answers::Push{SessionNum(in.varint()), in.blob()};
-    });
+    read_each(in, &result.pushes,
+              [&] { return rsm::Answers::Push{SessionNum(in.varint()), in.blob()}; });
     result.growth_bytes = in.varint();
     result.note = read_blob(in);
     result.awaits_index = in.u8() != 0;

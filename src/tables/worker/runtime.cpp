@@ -165,7 +165,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   CallResult result = !call.failure.empty() ? failed_call(call.failure.view())
                       : !method             ? failed_call(method.status().text())
                                             : invoke(batch, **method, number, task->session,
-                                         is_timer ? "" : task->name, {}, call.user);
+                                                     is_timer ? "" : task->name, {}, call.user);
   if (result.has_failed && !task->call.empty())
     result.reply =
         failed_call("task " + quoted_name(task_name_in(task->call)) + ": " + result.reply.str())

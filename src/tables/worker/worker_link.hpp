@@ -33,7 +33,7 @@ class WorkerLink {
   size_t received_bytes() const { return incoming_.done; }  // of an unfinished message
   size_t incoming_bytes() const {
     return sizeof incoming_.size + incoming_.size;
-  }                       // its size, once that is known
+  }  // its size, once that is known
   int take_descriptor();  // that came with the last message; -1: none
 
  private:

@@ -39,8 +39,7 @@ static raftcs_status_t page(raftcs_txn_t* txn) {
 }
 
 /* These methods only lengthen the description. They come first, so a search has to pass them. */
-#define SPARE(name) \
-  { "query spare_" name "(id: int) -> " ACCOUNT, row }
+#define SPARE(name) {"query spare_" name "(id: int) -> " ACCOUNT, row}
 #define SPARE_5(n) SPARE(n "a"), SPARE(n "b"), SPARE(n "c"), SPARE(n "d"), SPARE(n "e")
 #define SPARE_25(n) SPARE_5(n "a"), SPARE_5(n "b"), SPARE_5(n "c"), SPARE_5(n "d"), SPARE_5(n "e")
 #ifdef WIDE

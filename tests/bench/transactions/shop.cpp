@@ -48,9 +48,9 @@ struct Line {
   RAFTCS_FIELDS(item, supplier, delivered, quantity, amount, dist)
 };
 
-constexpr Text Stock::*kDist[] = {&Stock::dist0, &Stock::dist1, &Stock::dist2, &Stock::dist3,
-                                  &Stock::dist4, &Stock::dist5, &Stock::dist6, &Stock::dist7,
-                                  &Stock::dist8, &Stock::dist9};
+constexpr Text Stock::* kDist[] = {&Stock::dist0, &Stock::dist1, &Stock::dist2, &Stock::dist3,
+                                   &Stock::dist4, &Stock::dist5, &Stock::dist6, &Stock::dist7,
+                                   &Stock::dist8, &Stock::dist9};
 
 static Text pad(Int number, size_t length) {
   const Text digits = std::to_string(number);

@@ -407,10 +407,7 @@ class Runner {
       {"ack", [this](const Words&) { return client_->ack(request_->op_id()), ""; }},
       {"close", [this](const Words&) { return close(), ""; }},
       {"leave", [this](const Words&) { return close(true), ""; }},
-      {"named",
-       [this](const Words& w) {
-         return named(w[0], w[1], {w.begin() + 2, w.end()});
-       }},
+      {"named", [this](const Words& w) { return named(w[0], w[1], {w.begin() + 2, w.end()}); }},
       {"submit",
        [this](const Words& w) {
          if (worker_) return answer(worker_->client().submit_wait(w[0], value_of(w[1])));

@@ -49,7 +49,9 @@ TEST(ReplyChannel, BatchesRepliesOnlyBriefly) {  // kHeldNs, kHeldBytesMax
 
   ASSERT_TRUE(node.send(queries[0]).is_ok());
   ASSERT_EQ(line->wait_for_query().str(), "a");
-  { const net::IpcChannel gone = std::move(node); }
+  {
+    const net::IpcChannel gone = std::move(node);
+  }
   EXPECT_FALSE(line->answer(Bytes::copy("to nobody")));
 }
 

@@ -70,7 +70,9 @@ TEST(IpcChannel, AStreamCarriesFramesOfAnySizeAndDetectsAClose) {
   EXPECT_EQ(next(*there).view(), "small");
   sender.join();
 
-  { const IpcChannel gone = std::move(*there); }
+  {
+    const IpcChannel gone = std::move(*there);
+  }
   Bytes frame;
   EXPECT_FALSE(here->receive(&frame));
   EXPECT_EQ(here->event_fd(), -1);  // a closed channel has nothing to wait for

@@ -12,7 +12,7 @@ TEST(QueueLimits, QueueSettingsNamesAndCountAreLimited) {
   const std::string longest(128, 'q');
   EXPECT_EQ(r.create(longest, most), kOk);
   EXPECT_EQ(r.create(longest + "q", most), kMalformed);
-  for (int64_t Rig::Settings::*field :
+  for (int64_t Rig::Settings::* field :
        {&Rig::Settings::visibility_ms, &Rig::Settings::grace_ms, &Rig::Settings::jobs_max}) {
     Rig::Settings over = most;
     ++(over.*field);

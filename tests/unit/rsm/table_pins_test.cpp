@@ -32,8 +32,7 @@ class TablePins : public ::testing::Test {
   const store::Version& write_in_place(const Transaction& transaction) {
     EXPECT_TRUE(is_quick({transaction}));
     pins.clear();
-    log.machine.write_in_place(
-        {&kFirst, 1}, [&] { log.apply({transaction}); }, &pins);
+    log.machine.write_in_place({&kFirst, 1}, [&] { log.apply({transaction}); }, &pins);
     return *pins.at(0).second;
   }
 

@@ -24,7 +24,7 @@ class DirectWrites : public testing::Test {
     ASSERT_NE(::mkdtemp(folder_.data()), nullptr);
     path_ = folder_ + "/log";
     file_ = fs_->open(path_, OpenMode::create).value();
-    struct statfs info {};
+    struct statfs info{};
     ASSERT_EQ(::statfs(folder_.c_str(), &info), 0);
     is_possible_ = info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC;
   }

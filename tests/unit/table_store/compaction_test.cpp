@@ -28,7 +28,7 @@ class History {
     sizes.erase(n);
   }
   uint64_t resident_bytes() const {
-    struct stat file {};
+    struct stat file{};
     EXPECT_EQ(::fstat(latest->memory->fd(), &file), 0);
     return static_cast<uint64_t>(file.st_blocks) * 512;
   }

@@ -135,7 +135,7 @@ TEST(Store, ReturnsTheMemoryOfALargePinInShortSteps) {
   fill('a');
   auto snapshot = store->pin();
   const auto resident_bytes = [memory = snapshot->memory] {
-    struct stat file {};
+    struct stat file{};
     return ::fstat(memory->fd(), &file) == 0 ? file.st_blocks * 512 : 0;
   };
   fill('b');

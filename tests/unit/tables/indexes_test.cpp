@@ -50,7 +50,7 @@ class Indexes : public testing::Test, public Rig {
   }
   // The keys of the first index as an array, or the failure.
   std::string keys(std::string_view value = {},
-                   raftcs_packed_t raftcs_range_t::*part = &raftcs_range_t::prefix) {
+                   raftcs_packed_t raftcs_range_t::* part = &raftcs_range_t::prefix) {
     const std::string packed = value.empty() ? "" : V(value);
     raftcs_range_t range{};
     if (!value.empty()) range.*part = {packed.data(), packed.size()};

@@ -210,9 +210,7 @@ TEST(CsvTable, IsMatchedToAnExistingTable) {
       {"1,tea\n2,coffee\n", "--no-header"}};
   for (const auto& [text, why] : all)
     expect_refusal(
-        [&, text = text] {
-          table_of(text, {}, columns, {{{"id", ""}, {"Item_name", "NOCASE"}}});
-        },
+        [&, text = text] { table_of(text, {}, columns, {{{"id", ""}, {"Item_name", "NOCASE"}}}); },
         why);
 }
 
@@ -242,11 +240,8 @@ TEST(CsvTable, OurOwnOutputKeepsNumbersStringsAndNullApart) {
   EXPECT_EQ(table_of("a\n1\n\"1\"\n0.5\n007\n", own, {{"a", ""}}), R"(a |[1]["1"][0.5]["007"])");
   EXPECT_EQ(table_of("a\n\"\"\n", own, {{"a", "TEXT", true}}), R"(a TEXT|[""])");
   for (const char* type : {"INTEGER", "TEXT"})
-    expect_refusal(
-        [&] {
-          table_of("a,b\n1,\n", own, {{"a", "INTEGER"}, {"b", type, true}});
-        },
-        "line 2: column b is empty");
+    expect_refusal([&] { table_of("a,b\n1,\n", own, {{"a", "INTEGER"}, {"b", type, true}}); },
+                   "line 2: column b is empty");
 }
 
 TEST(CsvTable, ADecimalCommaMayHaveAUnit) {
@@ -271,11 +266,8 @@ TEST(CsvTable, FormatsWithoutQuotingAreExportedAsCsv) {
 
 TEST(CsvTable, PythonBytesAndNanAreRefused) {
   for (const CsvWriter writer : {CsvWriter::unknown, CsvWriter::exact})
-    expect_refusal(
-        [&] {
-          table_of("a\nb'\\x00'\n", {.writer = writer}, {{"a", "BLOB"}});
-        },
-        "Python's bytes");
+    expect_refusal([&] { table_of("a\nb'\\x00'\n", {.writer = writer}, {{"a", "BLOB"}}); },
+                   "Python's bytes");
   expect_refusal([] { table_of("a\nNaN\n", {}, {{"a", "REAL"}}); }, "cannot be stored");
 }
 

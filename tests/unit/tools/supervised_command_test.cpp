@@ -14,9 +14,9 @@ namespace tools::TEST_FILE {
 namespace {
 
 TEST(SupervisedCommand, IsSentASignalThatCameWhileItStarted) {
-  struct sigaction interrupts {};
+  struct sigaction interrupts{};
   interrupts.sa_handler = [](int) {};
-  struct sigaction before {};
+  struct sigaction before{};
   sigaction(SIGUSR1, &interrupts, &before);
   std::atomic<bool> started{false};
   std::thread sender([&, starter = pthread_self()] {

@@ -74,19 +74,20 @@ struct Bank {
   Account account(const std::string& name) const { return accounts.at(name); }
   int64_t version() const { return BANK_VERSION; }
 
-  static constexpr std::tuple kMethods {
-    raftcs::Method<&Bank::open>("open", "name", "cents"),
+  static constexpr std::tuple kMethods{
+      raftcs::Method<&Bank::open>("open", "name", "cents"),
 #if BANK_VERSION == 1
-        raftcs::Method<&Bank::transfer>("transfer", "source", "target", "cents", "tag"),
+      raftcs::Method<&Bank::transfer>("transfer", "source", "target", "cents", "tag"),
 #else
-        raftcs::Method<&Bank::transfer>("transfer", "source", "target", "cents", "tag",
-                                        "credits = 1"),
+      raftcs::Method<&Bank::transfer>("transfer", "source", "target", "cents", "tag",
+                                      "credits = 1"),
 #endif
-        raftcs::Method<&Bank::misbehave>("misbehave", "how"),
-        raftcs::Method<&Bank::remind>("remind", "ms"), raftcs::Method<&Bank::total>("total"),
-        raftcs::Method<&Bank::transfers>("transfers", "source"),
-        raftcs::Method<&Bank::account>("account", "name"), raftcs::Method<&Bank::version>("version")
-  };
+      raftcs::Method<&Bank::misbehave>("misbehave", "how"),
+      raftcs::Method<&Bank::remind>("remind", "ms"),
+      raftcs::Method<&Bank::total>("total"),
+      raftcs::Method<&Bank::transfers>("transfers", "source"),
+      raftcs::Method<&Bank::account>("account", "name"),
+      raftcs::Method<&Bank::version>("version")};
 };
 
 }  // namespace

@@ -88,7 +88,7 @@ class Operation(unittest.TestCase):
                                seconds=30)  # sooner than plugins.timeout_ms
             self.assertEqual(len(notes.all()), 6)
 
-    def test_old_code_restarts_with_its_modules_and_keeps_its_leader(self):
+    def test_a_leader_that_cannot_restart_its_old_code_with_modules_hands_over(self):
         with TableCluster(3) as cluster:
             for node in (1, 2, 3):
                 cluster.install(node, 'helper.py', b'')
@@ -99,12 +99,11 @@ class Operation(unittest.TestCase):
             leader = cluster.leader()
             cluster.install(leader, 'notes.run', program('oops('))
             self.wait_for_fault(cluster, leader, 'deployment_refused', 'SyntaxError')
-            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'crashed'):
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'its file was replaced'):
                 notes.add('fatal')
+            cluster.wait('another leader', lambda: cluster.leader() != leader)
             notes.add('second')
-            self.assertEqual([(each['kind'], each['level'])
-                              for each in cluster.status(leader)['troubles']],
-                             [('table_service', 1)])
+            self.assertEqual(len(notes.all()), 2)
 
     def test_a_call_stays_the_same_when_a_deployment_adds_an_argument(self):
         with notes_cluster(1) as cluster:

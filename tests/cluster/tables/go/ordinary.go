@@ -32,9 +32,9 @@ func ordinary() *service.TableService {
 		visitors.Put(tx, id, changed)
 		log.Printf("visit %d of %s", changed.Visits, name)
 
-		total := totals.Get(tx, name)
-		totals.Put(tx, name, *total+1)
-		return *total, nil
+		total := *totals.Get(tx, name) + 1
+		totals.Put(tx, name, total)
+		return total, nil
 	})
 	return s
 }

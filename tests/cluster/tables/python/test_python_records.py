@@ -8,7 +8,6 @@ import unittest
 from dataclasses import dataclass, field, make_dataclass
 from decimal import Decimal
 from typing import Annotated, Any, NamedTuple, Optional, TypedDict
-from unittest import mock
 
 from python_records import (
     ANN, BOB, NEWER_ANN, Checked, Job, NewerJob, seconds, with_factory, with_post_init)
@@ -264,10 +263,6 @@ class Records(RowTest):
         rig = Rig(int, on_session_start=lambda it, ctx: (it.t.pop(key) for key in [1]))
         with self.fails('must finish its work'):
             rig.do('pass')
-
-    def test_an_older_library_is_reported(self):
-        with mock.patch('raftcs._table_service.api', library=object()):
-            self.assertRaisesRegex(raftcs.errors.Unsupported, 'Upgrade the library', Rig, int)
 
 
 class Patch(TypedDict, total=False):

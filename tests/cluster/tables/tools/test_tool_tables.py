@@ -66,8 +66,9 @@ class Tables(unittest.TestCase):
         self.table('import', 'accounts', stdin='{"key":"a","row":{"owner":"x","cents":1}}')
         before = self.table('export')
         self.assertIn(f'{{"table":"samples","key":"1.5","row":{SAMPLE}}}\n', before)
-        self.cluster.install(1, 'shop.so', shop('ACCOUNT="{holder was owner: str, age: int = 7}"'))
-        self.cluster.wait('the new schema', lambda: 'age' in self.table('list'))
+        self.cluster.install(1, 'shop.so',
+                             shop('ACCOUNT="{holder was owner: str, adult: bool = true}"'))
+        self.cluster.wait('the new schema', lambda: 'adult' in self.table('list'))
         self.cluster.must('service', 'create', 'copy', 'org.test.shop')
         self.cluster.must('invoke', 'copy', 'set', '["a",1]', 5)
         self.cluster.servers[1].stop()
@@ -76,7 +77,7 @@ class Tables(unittest.TestCase):
         self.assertIn('3 rows, of which 3 replaced', self.table('import', stdin=before))
         self.table('export', self.file)
         self.assertEqual(self.file.read_text(), before.replace('"owner"', '"holder"')
-                         .replace('"cents":1', '"cents":1,"age":7'))
+                         .replace('"cents":1', '"cents":1,"adult":true'))
         self.cluster.must('table', 'import', 'copy', 'samples',
                           stdin=self.table('export', 'samples'))
         self.assertEqual(self.cluster.must('table', 'get', 'copy', 'samples', '1.50').stdout,

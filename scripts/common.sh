@@ -10,6 +10,9 @@ earlier_release=061ef2c8  # 0.9, the only earlier release that this one runs wit
 package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
   msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)
 
+# Prints the option with which clang reads the standard library of GCC, and not an older one.
+clang_gcc_option() { echo "--gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")"; }
+
 # configure PRESET DIRECTORY CMAKE_OPTION...: large unity batches and less garbage collection in g++
 # trade memory for time. Warnings are errors only with the compilers that CI uses.
 configure() {
@@ -18,6 +21,8 @@ configure() {
   compiler=$("${CXX:-c++}" --version) || return
   if [[ $preset =~ ^(release|mutants)$ && $compiler != *clang* ]]; then
     flags+=' --param=ggc-min-heapsize=2097152'
+  elif [[ $preset =~ ^(asan|tsan|clang|fuzz)$ ]]; then
+    flags+=" $(clang_gcc_option)"
   fi
   if [[ $("${CXX:-c++}" -dumpfullversion 2>/dev/null) == 16.2.* && $(uname -m) == x86_64 &&
         $(javac -version 2>/dev/null || echo javac 17.) == 'javac 17.'* ]]; then

@@ -27,7 +27,7 @@ if [ ${#targets[@]} -eq 0 ]; then
 fi
 
 mkdir -p build/fuzz
-cmake --preset fuzz >build/fuzz/configure.log 2>&1 ||
+cmake --preset fuzz -DCMAKE_CXX_FLAGS="$(clang_gcc_option)" >build/fuzz/configure.log 2>&1 ||
   { cat build/fuzz/configure.log >&2; exit 1; }
 cmake --build build/fuzz -j "$(nproc)" --target "${targets[@]/#/fuzz_}"
 

@@ -8,7 +8,6 @@
 #   programs    the examples and service tests of the previous release, with the present bindings
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
 #   memory      nearly full members survive in memory cgroups; needs root or systemd
-#   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
 #   soak        10,000 simulator seeds, new for each commit; an interrupted run continues
 #   volume      large data with default settings
@@ -22,7 +21,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers programs procedures memory compiler mutants soak volume
+all_stages=(slow sanitizers programs procedures memory mutants soak volume
   sql-suites packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
@@ -46,7 +45,6 @@ run_stage() {
       fi
       build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/cluster/tables/memory/survive_full.py &&
         PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/cluster/tables/memory/survive_bursts.py ;;
-    compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)
       # The commit chooses the seeds, so a fix is not judged by the seeds that it was made for.

@@ -15,6 +15,10 @@ set(RAFTCS_HUGE_PAGES GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad
 # rcs_compile_quickly(TARGET): the tests' own sources compile in half the time without optimisation,
 # and in half of that again with clang. rcs_link_first keeps the tested library optimised.
 option(RAFTCS_TESTS_BY_CLANG "With ccache and RAFTCS_UNITY: clang compiles the tests' own sources" OFF)
+# clang must read the standard library of this GCC, also if the system has an older one.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc
+  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+cmake_path(GET libgcc PARENT_PATH gcc_install_dir)
 function(rcs_compile_quickly target)
   target_compile_options(${target} PRIVATE -O0)
   if(RAFTCS_TESTS_BY_CLANG AND CCACHE AND RAFTCS_UNITY)
@@ -22,7 +26,8 @@ function(rcs_compile_quickly target)
       ${CMAKE_COMMAND} -E env CCACHE_COMPILER=clang++-22 ${CCACHE})
     # It gets the options that are meant for g++.
     target_compile_options(${target} PRIVATE
-      $<$<COMPILE_LANGUAGE:CXX>:-Qunused-arguments -Wno-unknown-warning-option>)
+      $<$<COMPILE_LANGUAGE:CXX>:-Qunused-arguments -Wno-unknown-warning-option
+        --gcc-install-dir=${gcc_install_dir}>)
   endif()
 endfunction()
 
@@ -40,6 +45,7 @@ set(gtest_pch ${CMAKE_CURRENT_BINARY_DIR}/gtest.pch)
 add_custom_command(OUTPUT ${gtest_pch} DEPENDS support/precompiled.hpp VERBATIM COMMAND_EXPAND_LISTS
   COMMAND clang++-22 -std=c++23 -fPIE -fvisibility=hidden -fvisibility-inlines-hidden -DNDEBUG
     "$<TARGET_PROPERTY:GTest::gtest,INTERFACE_COMPILE_OPTIONS>"  # as the tests get them
+    --gcc-install-dir=${gcc_install_dir}
     -fpch-instantiate-templates -x c++-header ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled.hpp
     -o ${gtest_pch})
 function(rcs_precompile_gtest)

@@ -78,6 +78,13 @@ def together(paths):
             yield files_of_one[i:i + TOGETHER_MAX]
 
 
+@functools.cache
+def gcc_option():
+    """Lets clang read the standard library of GCC, also if the system has an older one."""
+    libgcc = subprocess.check_output(['g++', '-print-libgcc-file-name'], text=True)
+    return '--gcc-install-dir=' + os.path.dirname(libgcc)
+
+
 def tidy(root, paths, folder, *options):
     path, shown = paths[0], ''
     source = ''.join(f'#include "{p}"\n' for p in paths)
@@ -91,7 +98,7 @@ def tidy(root, paths, folder, *options):
              '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
     tool = ['clang-tidy-22', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
             '--header-filter=' + shown, *options]
-    of_clang = ['--', *flags, '-Wreserved-identifier', *ANALYZER_BUDGET]
+    of_clang = ['--', *flags, '-Wreserved-identifier', gcc_option(), *ANALYZER_BUDGET]
     receipt = Receipt(root, tool + of_clang, ['cc', *flags, '-x', language, '-'], source,
                       ['.clang-tidy'])
     if receipt.exists():

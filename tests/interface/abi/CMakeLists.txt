@@ -1,6 +1,7 @@
 # The stable surface: headers alone, exported names, constants and layouts.
 foreach(pair "${CMAKE_C_COMPILER}|c99" "${CMAKE_CXX_COMPILER}|c++17" "${CMAKE_CXX_COMPILER}|c++20"
-        "gcc|c99" "g++|c++17" "g++|c++20" "clang|c99" "clang++|c++17" "clang++|c++20")
+        "gcc|c99" "gcc|c23" "g++|c++17" "g++|c++20" "g++|c++23"
+        "clang-22|c99" "clang++-22|c++17" "clang++-22|c++20")
   string(REPLACE "|" ";" parts ${pair})
   list(GET parts 0 compiler)
   list(GET parts 1 standard)
@@ -13,7 +14,7 @@ foreach(pair "${CMAKE_C_COMPILER}|c99" "${CMAKE_CXX_COMPILER}|c++17" "${CMAKE_CX
     continue()
   endif()
   set(language c++)
-  if(standard STREQUAL "c99")
+  if(standard MATCHES "^c[0-9]")
     set(language c)
   endif()
   add_test(NAME abi_header_${short}_${standard}

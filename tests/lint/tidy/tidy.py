@@ -337,7 +337,8 @@ def check_headers(root):
         if name.endswith('.h'):
             command = [os.environ.get('CC', 'gcc'), '-std=c99', '-x', 'c', '-Wpedantic']
         else:
-            command = [compiler, '-std=c++20', '-x', 'c++']
+            standard = 'c++20' if name.startswith('include/') else 'c++23'
+            command = [compiler, '-std=' + standard, '-x', 'c++']
         command += ['-Wall', '-Wextra', WERROR, '-fsyntax-only', '-DMSGPACK_NO_BOOST',
                     '-I' + os.path.join(root, 'src'), '-I' + os.path.join(root, 'include'),
                     '-I' + os.path.join(root, 'bindings', 'cpp'), '-']

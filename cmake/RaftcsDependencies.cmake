@@ -1,7 +1,7 @@
 # Finds the libraries, under any prefix in CMAKE_PREFIX_PATH. The minimums are the oldest tested.
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
-# Ask pkg-config each time. CMake 3.25 caches -isystem in another form, which forces a rebuild.
+# Ask pkg-config each time. CMake caches -isystem in another form, which forces a rebuild.
 unset(ZMQ_FOUND CACHE)
 pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET libzmq>=4.3)
 pkg_check_modules(TOML IMPORTED_TARGET tomlplusplus>=3.3)

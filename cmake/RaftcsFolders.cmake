@@ -18,18 +18,11 @@ if(RAFTCS_MUTANTS)
   target_compile_definitions(rcs_flags INTERFACE RAFTCS_MUTANTS)
 endif()
 if(RAFTCS_SANITIZE)
-  # With sanitizers, g++ 12 falsely reports uninitialised reads in variants. The release build keeps
+  # With sanitizers, GCC falsely reports uninitialised reads in variants. The release build keeps
   # the warning.
   target_compile_options(rcs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_compile_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE})
-  # Tests check these macros, which g++ defines and clang 14 does not.
-  foreach(kind ADDRESS THREAD)
-    string(TOLOWER ${kind} name)
-    if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND RAFTCS_SANITIZE MATCHES ${name})
-      target_compile_definitions(rcs_flags INTERFACE __SANITIZE_${kind}__)
-    endif()
-  endforeach()
 endif()
 
 # rcs_precompile(TARGET HEADER...): precompiles third-party headers that take longer to parse than

@@ -34,7 +34,7 @@ function(rcs_python_extension target directory)
   add_library(${target} MODULE ${python_sources})
   target_include_directories(${target} SYSTEM PRIVATE ${RAFTCS_PYTHON_INCLUDE})
   target_link_libraries(${target} PRIVATE rcs_flags)
-  set_target_properties(${target} PROPERTIES C_STANDARD 11 PREFIX "" OUTPUT_NAME _rows
+  set_target_properties(${target} PROPERTIES PREFIX "" OUTPUT_NAME _rows
     SUFFIX .abi3.so.0 LIBRARY_OUTPUT_DIRECTORY ${directory})
 endfunction()
 rcs_python_extension(raftcs_python ${PROJECT_BINARY_DIR})

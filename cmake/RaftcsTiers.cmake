@@ -41,8 +41,8 @@ function(rcs_default_tier)
     endif()
   endforeach()
 
-  # CMake before 3.28 cannot label the tests of another directory. ctest can once it has read them,
-  # so the labels go into a generated subdirectory that comes last.
+  # ctest can label the tests of all directories once it has read them, so the labels go into a
+  # generated subdirectory that comes last.
   rcs_collect(full_tests TESTS ${full_directories})
   list(REMOVE_ITEM full_tests ${ARG_TESTS})
   set(last ${CMAKE_CURRENT_BINARY_DIR}/tiers)

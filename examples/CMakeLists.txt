@@ -5,7 +5,7 @@
 #   cmake -S examples -B build/examples -DRAFTCS_GIT=URL         its repository
 cmake_minimum_required(VERSION 4.4)
 project(raftcs_examples LANGUAGES C CXX)
-set(CMAKE_C_STANDARD 99)
+set(CMAKE_C_STANDARD 23)
 
 if(RAFTCS_SOURCE)
   add_subdirectory(${RAFTCS_SOURCE} raftcs)
@@ -30,7 +30,7 @@ add_executable(bank_client bank_client.c)
 target_link_libraries(bank_client PRIVATE raftcs::raftcs)
 
 raftcs_add_plugin(word_count word_count.cpp)
-target_compile_features(word_count PRIVATE cxx_std_20)
+target_compile_features(word_count PRIVATE cxx_std_23)
 
 raftcs_add_plugin(seats seats/seats.cpp)
-target_compile_features(seats PRIVATE cxx_std_20)
+target_compile_features(seats PRIVATE cxx_std_23)

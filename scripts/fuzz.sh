@@ -9,6 +9,7 @@
 # what is small and reaches something of its own; files that have a name stay.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. scripts/common.sh
 
 seconds=60
 keep=0

@@ -227,7 +227,7 @@ say "equal state hash at equal index on all three"
 
 step "building a table service, examples/word_count.cpp, and adding it to the running cluster"
 build_plugin() {
-  c++ -std=c++20 -O1 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs -DFOLDS_CASE="$2" \
+  c++ -std=c++23 -O1 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs -DFOLDS_CASE="$2" \
     -o "$work/$1" examples/word_count.cpp && chmod 755 "$work/$1"  # never world-writable
 }
 build_plugin second.so true &

@@ -10,7 +10,9 @@
 #   --share-caches   mounts this user's ccache and raftcs cache in the root
 #   COMMAND          runs in the clone instead of the README's commands
 #
-# Needs root and debootstrap. The mirror is RAFTCS_MIRROR, or the one that apt uses on this host.
+# Debian has no GCC 16, CMake 4.4 or Node.js 26, so the root gets this host's /opt and the programs in
+# /usr/local, where they must be installed. Needs root and debootstrap.
+# The mirror is RAFTCS_MIRROR, or the one that apt uses on this host.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=scripts/common.sh
@@ -63,6 +65,11 @@ enter() {
     mkdir -p "$2/$name" "root/.cache/$name"
     mount --bind "$2/$name" "root/.cache/$name"
   done
+  for name in opt usr/local/{bin,include,lib/node_modules}; do
+    [ ! -d "/$name" ] || mount --bind --mkdir -o ro "/$name" "$name"
+  done
+  dirname "$(realpath "$(g++ -print-file-name=libstdc++.so.6)")" >etc/ld.so.conf.d/00-gcc.conf
+  chroot . ldconfig
   pivot_root . mnt
   cd /src/raftcs
   umount --lazy /mnt

@@ -40,7 +40,7 @@ architecture=$(uname -m)
 native=$classes/org/raftcs/internal/linux-$architecture
 mkdir -p "$native"
 # nodelete: a thread of an embedded node may run this code after the JVM has unloaded its classes.
-"${CC:-cc}" -std=gnu11 -O2 "${c_flags[@]}" -fPIC -fvisibility=hidden -shared -s -Wl,-z,nodelete \
+"${CC:-cc}" -std=gnu23 -O2 "${c_flags[@]}" -fPIC -fvisibility=hidden -shared -s -Wl,-z,nodelete \
   -I"$jdk/include" -I"$jdk/include/linux" -I"$here/../../include" \
   "$here/native/raftcs_java.c" -o "$native/libraftcs_java.so" -pthread -ldl
 if [ $# -gt 1 ]; then

@@ -34,7 +34,7 @@ LIMIT_S = 60  # of one run, besides the time it measures
 PROGRAMS = {
     'python': ('python3', [], [sys.executable, '-B', 'load.py']),
     'python asyncio': ('python3', [], [sys.executable, '-B', 'load_asyncio.py']),
-    'c++': ('c++', ['c++', '-std=c++20', '-O2', 'load.cpp', '-o', '{out}/load-cpp',
+    'c++': ('c++', ['c++', '-std=c++23', '-O2', 'load.cpp', '-o', '{out}/load-cpp',
                     f'-I{ROOT}/include', f'-I{ROOT}/bindings/cpp', f'-L{BUILD}', '-lraftcs',
                     '-pthread'], ['{out}/load-cpp']),
     'node': ('node', ['node', f'{ROOT}/bindings/node/build.js'], ['node', 'load.js']),

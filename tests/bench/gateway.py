@@ -47,7 +47,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=os.path.abspath(options.dir)) as out:
         tempfile.tempdir = out  # the servers' data too
         load = os.path.join(out, 'load')
-        subprocess.run(['c++', '-std=c++20', '-O2', os.path.join(HERE, 'gateway_load.cpp'), '-o',
+        subprocess.run(['c++', '-std=c++23', '-O2', os.path.join(HERE, 'gateway_load.cpp'), '-o',
                         load], check=True)
         for size in (1, 3):
             rates = []

@@ -35,13 +35,13 @@ else()
   rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
 endif()
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\."
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^16\\."
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_test(NAME compile_cost COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/compile_cost.py ${CMAKE_CXX_COMPILER} -I${RAFTCS_MSGPACK_INCLUDE})
   set_tests_properties(compile_cost PROPERTIES TIMEOUT 600 LABELS costs)
 else()
-  rcs_skip(compile_cost "the bounds apply only to g++ 12 on x86-64")
+  rcs_skip(compile_cost "the bounds apply only to GCC 16 on x86-64")
 endif()
 
 add_test(NAME cost_table COMMAND ${Python3_EXECUTABLE} -B

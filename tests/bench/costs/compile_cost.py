@@ -25,7 +25,7 @@ def measure(compiler: list[str], folder: Path) -> dict[str, int]:
     (folder / 'bank.cpp').write_text(plugin)
 
     def output(*flags: str) -> str:
-        command = [*compiler, '-std=c++20', '-O2', '-fPIC', f'-I{ROOT}/include', *flags, 'bank.cpp']
+        command = [*compiler, '-std=c++23', '-O2', '-fPIC', f'-I{ROOT}/include', *flags, 'bank.cpp']
         return subprocess.check_output(command, cwd=folder, text=True)
 
     assembly = output('-S', '-o', '-', '-fdump-tree-cfg=functions.txt')

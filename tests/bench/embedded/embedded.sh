@@ -43,7 +43,7 @@ go_build() {
 link_raftcs() { "$@" -I"$source/include" -I"$source/bindings/cpp" -L"$build" -lraftcs; }
 
 cd "$here"
-read -ra cxx <<<"g++ -std=c++20 ${CXXFLAGS:--O2} -DNDEBUG -pthread"
+read -ra cxx <<<"g++ -std=c++23 ${CXXFLAGS:--O2} -DNDEBUG -pthread"
 if is_chosen c++; then
   make_node raftcs_node harness.hpp raftcs_node.cpp "$source"/include/{*.h*,*/*} \
     "$source"/bindings/cpp/*.hpp -- link_raftcs "${cxx[@]}" raftcs_node.cpp

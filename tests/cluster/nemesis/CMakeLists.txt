@@ -10,7 +10,7 @@ set_target_properties(nemesis_tables PROPERTIES PREFIX "" OUTPUT_NAME tables
   LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-nemesis)
 rcs_compile_quickly(nemesis_tables)
 add_library(nemesis_shim MODULE shim.c)
-set_target_properties(nemesis_shim PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
+set_target_properties(nemesis_shim PROPERTIES PREFIX "" C_EXTENSIONS ON
   C_VISIBILITY_PRESET default)
 target_link_libraries(nemesis_shim PRIVATE ${CMAKE_DL_LIBS})
 

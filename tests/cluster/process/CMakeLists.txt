@@ -54,7 +54,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   if(NOT RAFTCS_SANITIZE)  # its shim stands before the C library
     rcs_process_tests(slow_disk faults memory)
     add_library(late_main MODULE late_main.c)
-    set_target_properties(late_main PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
+    set_target_properties(late_main PROPERTIES PREFIX "" C_EXTENSIONS ON
       C_VISIBILITY_PRESET default)
     target_link_libraries(late_main PRIVATE ${CMAKE_DL_LIBS})
     foreach(program raftcs-server raftcs-plugin-host)  # as src/daemon/process/malloc_conf.cpp has it
@@ -92,7 +92,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   endforeach()
   add_library(eight_cores MODULE eight_cores.c)  # for process_io_threads
-  set_target_properties(eight_cores PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
+  set_target_properties(eight_cores PROPERTIES PREFIX "" C_EXTENSIONS ON
     C_VISIBILITY_PRESET default)
   if(TARGET hostile_sum_1)
     rcs_process_suite(process_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)

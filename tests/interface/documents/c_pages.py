@@ -8,7 +8,7 @@ from pathlib import Path
 from pages import BUILD, ROOT, Page, blocks, cluster, run, tool
 
 SERVICE, GUIDE = 'docs/extend/tables-c.md', 'docs/extend/c-api.md'
-STRICT = f'-std=c99 -Wall -Wextra -Wpedantic {os.environ.get("RAFTCS_WERROR_FLAG", "-Werror")}'
+STRICT = f'-std=c23 -Wall -Wextra -Wpedantic {os.environ.get("RAFTCS_WERROR_FLAG", "-Werror")}'
 RICHEST = '''static raftcs_status_t find_richest(raftcs_txn_t* txn) {
 %s
   return raftcs_set_value(raftcs_result(txn), NULL, richest);
@@ -78,7 +78,7 @@ class CPages(Page):
         return text.replace('7001', str(self.port))
 
     def shell(self, script):
-        return run(['bash', '-ec', self.with_port(script).replace('-std=c99', STRICT)],
+        return run(['bash', '-ec', self.with_port(script).replace('-std=c23', STRICT)],
                    cwd=self.folder, env=self.tools)
 
     def client(self, name, source):

@@ -62,7 +62,7 @@ static void keys(void** state) {
   OK(raftcs_kv_put(&kv, raftcs_text("row/3"), raftcs_text("3")));
   OK(raftcs_kv_range(&kv, raftcs_text("row/"), raftcs_text("row0"), 2));
   assert_int_equal(kv.more, 1);
-  raftcs_bytes_t key;
+  raftcs_bytes_t key = {};
   assert_int_equal(raftcs_kv_next(&kv, &key), 1);
   same(key, "row/1");
   assert_int_equal(kv.value.len, 0);
@@ -189,7 +189,7 @@ static void started_calls_are_taken_with_another_object(void** state) {
   raftcs_kv_t kv = {.client = connected(queue, NULL), .tag = 1}, other = {0};
   const raftcs_bytes_t key = raftcs_text("other");
   const int32_t reply = RAFTCS_EVENT_REPLY, query_reply = RAFTCS_EVENT_QUERY_REPLY;
-  raftcs_bytes_t found;
+  raftcs_bytes_t found = {};
   (void)state;
 
   OK(raftcs_kv_incr(&kv, key, 7));

@@ -190,11 +190,10 @@ TEST(ClientRules, BusyHalvesWhatIsInFlightAndAnswersGiveItBack) {  // kAllowedMi
   }
   w.run(100 * kMs);
   ASSERT_EQ(w.count<wire::Request>(w.link), 32u) << "the refusals of one burst count once";
-  uint64_t answered = 0, sent = 0;
+  uint64_t answered = 0;
   while (answered < 1'900) {
     auto request = w.get<wire::Request>(w.link);
     ASSERT_TRUE(request) << "after " << answered << " answers";
-    ++sent;
     w.give(w.link, wire::Response{w.ch, request->id, 0, {}, Index(1)});
     ++answered;
   }

@@ -1,7 +1,7 @@
 // The queue plugin: who gets which job, one rule after the other; then all of them at random
 // against what must hold (dispatcher.hpp).
 #include <gtest/gtest.h>
-#include <rapidcheck/gtest.h>
+#include "tests/support/rapidcheck.hpp"
 
 #include <random>
 #include <set>

@@ -1,11 +1,11 @@
 // A decoupled service gives clients the same replies as an inline one, however far its replicas
 // lag. A replica that fails or restarts loses and duplicates nothing.
 #include <gtest/gtest.h>
-#include <rapidcheck/gtest.h>
 
 #include <random>
 
 #include "support.hpp"
+#include "tests/support/rapidcheck.hpp"
 
 namespace raftcs::rsm::testing::TEST_FILE {
 namespace {

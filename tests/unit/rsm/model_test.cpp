@@ -3,7 +3,7 @@
 // X4..X7, X9, X10, X12; entries group operations at random, the model sees one at a time. What
 // happened is counted, and a campaign in which something never happened fails.
 #include <gtest/gtest.h>
-#include <rapidcheck/gtest.h>
+#include "tests/support/rapidcheck.hpp"
 
 #include <random>
 #include <set>

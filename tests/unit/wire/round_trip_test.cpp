@@ -1,6 +1,6 @@
 // What is encoded is decoded, for any values; equal values give equal bytes.
 #include <gtest/gtest.h>
-#include <rapidcheck/gtest.h>
+#include "tests/support/rapidcheck.hpp"
 
 #include "tests/unit/wire/samples.hpp"
 #include "wire/server_fields.hpp"

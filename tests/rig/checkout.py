@@ -18,7 +18,14 @@ def add_to_path(folder: Path) -> None:
     os.environ['PYTHONPATH'] = f'{folder}:{os.environ["PYTHONPATH"]}'
 
 
+def program_path() -> str:
+    """`python3` is this interpreter. Its folder may have an old node or gcc, so it comes late."""
+    folders = [str(BUILD / 'bin'), *os.get_exec_path()]
+    others = [each for each in folders if not os.path.exists(f'{each}/python3')]
+    return ':'.join(dict.fromkeys([*others, str(Path(sys.executable).parent), *folders]))
+
+
 os.environ.update(PYTHONPATH=str(ROOT / 'tests'), RAFTCS_LIBRARY=str(BUILD / 'libraftcs.so'),
-                  PATH=f'{BUILD}/bin:{Path(sys.executable).parent}:{os.environ["PATH"]}')
+                  PATH=program_path())
 os.environ.pop('RAFTCS_ENDPOINTS', None)
 add_to_path(ROOT / 'bindings/python')

@@ -49,8 +49,10 @@ elif [ "${1-}" = caller ]; then
   program=caller/run.py
   targets=(raftcs-gateway)
   packages=(libpq-dev postgresql python3-psycopg2 python3-msgpack)  # etcd.sh installs etcd
-  command -v node >/dev/null || packages+=(nodejs libnode-dev)
-  command -v npm >/dev/null || packages+=(npm)
+  if ! command -v npm >/dev/null || ! node bindings/node/build.js --check; then
+    echo "bench.sh: caller needs Node.js 26 or later, with its headers and npm" >&2
+    exit 1
+  fi
 elif [ "${1-}" = indexes ]; then
   shift
   program=indexes/run.py

@@ -21,7 +21,7 @@ work=$(realpath -m "${RAFTCS_BUILD:-build/package}")
 export PYTHONDONTWRITEBYTECODE=1 RAFTCS_PLATFORMS_DIR=$work
 
 install_interpreters() {
-  conda_environment "$work/runtimes" python pip pyzmq nodejs openjdk \
+  conda_environment "$work/runtimes" python pip pyzmq nodejs=26 openjdk \
     django sqlalchemy pytest
 }
 

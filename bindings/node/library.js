@@ -9,8 +9,13 @@ const path = require('node:path');
 
 const MAJOR = 0; // of include/raftcs.h
 const MINOR = 9; // a service gets the library of its node
+const NODE_MAJOR = 26; // an older one would load the addon, and then fail in the middle of a call
 
 function addon() {
+  if (parseInt(process.versions.node, 10) < NODE_MAJOR) {
+    throw new Error(`raftcs needs Node.js ${NODE_MAJOR} or later, but ${process.execPath} is ` +
+      process.version);
+  }
   try {
     return require('./build/raftcs.node');
   } catch (error) {

@@ -24,7 +24,7 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   if(TARGET bindings_node_cases)
     list(APPEND groups node)
   else()
-    rcs_skip(caller_costs_node "it needs nodejs and libnode-dev")
+    rcs_skip(caller_costs_node "it needs Node.js 26 with its headers")
   endif()
   add_test(NAME caller_costs COMMAND ${caller_costs} ${groups})
   add_test(NAME caller_costs_kernel COMMAND ${caller_costs} kernel)

@@ -4,45 +4,52 @@
 // records each file that it loads, and the others take the files from that record.
 'use strict';
 
-const fs = require('node:fs');
-const Module = require('node:module');
+const { registerHooks } = require('node:module');
 const { fileURLToPath, pathToFileURL } = require('node:url');
-const { MessageChannel, receiveMessageOnPort } = require('node:worker_threads');
+const { compileFunction } = require('node:vm');
 const { recordSource } = require('./code_origin.js');
 
-const HOOKS = pathToFileURL(require.resolve('./service_module_hooks.js'));
+/** The conditions distinguish require() from import, for which a package may have other files. */
+const keyOf = (specifier, { parentURL, conditions }) => `${conditions}\n${parentURL}\n${specifier}`;
 
-/** CommonJS has no public hooks in Node.js 18. */
-function interceptRequire({ paths, sources }, isRecording) {
-  const resolve = Module._resolveFilename;
-  Module._resolveFilename = (request, parent, isMain, options) => {
-    const key = `${parent?.path}\n${request}`;
-    const known = sources.has(request) ? request : !options?.paths && paths.get(key);
-    const file = known || resolve.call(Module, request, parent, isMain, options);
-    if (isRecording && !options?.paths) paths.set(key, file);
-    return file;
-  };
-  for (const extension of ['.js', '.json']) {
-    const load = Module._extensions[extension];
-    Module._extensions[extension] = (module, file) => {
-      if (isRecording) sources.set(file, fs.readFileSync(file, 'utf8').replace(/^\ufeff/, ''));
-      if (isRecording || !sources.has(file)) load(module, file);
-      else if (extension === '.json') module.exports = JSON.parse(sources.get(file));
-      else module._compile(sources.get(file), file);
-    };
+/** As require() detects it. Without a format, later workers would obey a changed package.json. */
+function formatOf(source) {
+  try {
+    compileFunction(source, ['exports', 'require', 'module', '__filename', '__dirname']);
+    return 'commonjs';
+  } catch {
+    return 'module';
   }
 }
 
-/** An ES module that stands for a CommonJS one, because import() would read the file again. */
-async function facadeOf(url) {
-  const names = Object.keys(await import(url)).filter((name) => name !== 'default')
-    .map((name) => JSON.stringify(name));
-  const lines = names.map((name, i) => `const v${i} = all[${name}]; export { v${i} as ${name} };`);
-  return { format: 'module', source: `import { createRequire } from 'node:module';
-    const all = createRequire(import.meta.url)(${JSON.stringify(fileURLToPath(url))});
-    export default all;
-    ${lines.join('')}` };
-}
+/** A key has a list of results, because a hook does not see the `paths` of require.resolve(). */
+const recordingHooks = ({ resolutions, modules }) => ({
+  resolve(specifier, context, next) {
+    const key = keyOf(specifier, context);
+    const resolved = next(specifier, context);
+    resolutions.getOrInsert(key, []).push(resolved.url);
+    return resolved;
+  },
+  load(url, context, next) {
+    const loaded = next(url, context);
+    const { format, source } = loaded;
+    if (source !== null && source !== undefined) {
+      modules.set(url, { format: format ?? formatOf(String(source)), source });
+    }
+    return loaded;
+  },
+});
+
+const replayingHooks = ({ resolutions, modules }) => ({
+  resolve(specifier, context, next) {
+    const own = specifier.startsWith('/') ? pathToFileURL(specifier).href : specifier;
+    const urls = modules.has(own) ? [own] : resolutions.get(keyOf(specifier, context));
+    if (!urls) return next(specifier, context);
+    return { url: urls.length > 1 ? urls.shift() : urls[0], shortCircuit: true };
+  },
+  load: (url, context, next) =>
+    (modules.has(url) ? { ...modules.get(url), shortCircuit: true } : next(url, context)),
+});
 
 /** tsc turns `export default` into a property of a CommonJS module. */
 function classOf(exported, url) {
@@ -56,30 +63,15 @@ const importClasses = (urls) =>
 
 /** Returns the classes that these modules export, and the record for reloadClasses(). */
 async function loadClasses(urls) {
-  const code = { urls, paths: new Map(), sources: new Map(), imports: new Map(),
-    modules: new Map(), needsImport: !Module.register };
-  const { port1, port2: port } = new MessageChannel();
-  interceptRequire(code, true);
-  Module.register?.(HOOKS, { data: { port }, transferList: [port] }); // since Node.js 18.19
-  const classes = await importClasses(urls);
-  for (let received; (received = receiveMessageOnPort(port1));) {
-    const [table, key, value] = received.message;
-    if (table === 'modules' && value) code.needsImport = true;
-    code[table].set(key, value ?? await facadeOf(key));
-  }
-  return [classes, code];
+  const code = { urls, resolutions: new Map(), modules: new Map() };
+  registerHooks(recordingHooks(code));
+  return [await importClasses(urls), code];
 }
 
-async function reloadClasses(code) {
-  interceptRequire(code, false);
-  const { urls, imports, modules, needsImport } = code;
-  modules.forEach(({ source }, url) => recordSource(url, Buffer.from(source).toString()));
-  code.sources.forEach((source, file) => recordSource(file, source)); // replaces any facade
-  if (!needsImport) { // saves the thread that hooks need
-    return urls.map((url) => classOf(require(fileURLToPath(imports.get(url).url)), url));
-  }
-  Module.register?.(HOOKS, { data: { imports, modules } });
-  return importClasses(urls);
+function reloadClasses(code) {
+  code.modules.forEach(({ source }, url) => recordSource(url, Buffer.from(source).toString()));
+  registerHooks(replayingHooks(code));
+  return importClasses(code.urls);
 }
 
 module.exports = { loadClasses, reloadClasses };

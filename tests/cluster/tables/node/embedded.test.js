@@ -119,6 +119,46 @@ test('a running node keeps the code that it started with', async () => {
   }
 });
 
+test('later workers resolve modules as the first one did, and print no warning', () => {
+  const files = {
+    'package.json': '{}',
+    'node_modules/dual/package.json': '{ "exports": { "import": "./a.mjs", "require": "./b.js" } }',
+    'node_modules/dual/a.mjs': 'export default "imported";',
+    'node_modules/dual/b.js': 'module.exports = "required";',
+    'one/node_modules/part.js': 'module.exports = "one";',
+    'two/node_modules/part.js': 'module.exports = "two";',
+    'all.js': `module.exports = require('./parts.js');`,
+    'parts.js': `exports.parts = ['one', 'two']
+      .map((name) => require(require.resolve('part', { paths: [__dirname + '/' + name] })));`,
+    'service.mjs': `import { createRequire } from 'node:module';
+      import imported from 'dual';
+      import { parts } from './all.js';
+      const words = [imported, createRequire(import.meta.url)('dual'), ...parts].join();
+      export default class { static service = { id: 'org.test.words' };
+        static queries = { words: { result: 'str' } }; words() { return words; } }`,
+  };
+  for (const [name, text] of Object.entries(files)) {
+    fs.mkdirSync(path.dirname(path.join(folder, 'app', name)), { recursive: true });
+    write(`app/${name}`, text);
+  }
+  const program = write('resolving.js', `(async () => {
+    const node = await require('raftcs').Server.start(${JSON.stringify(settingsOf('resolves'))},
+      [__dirname + '/app/service.mjs']);
+    await (${serviceIsCreated})(node);
+    fs.rmSync(__dirname + '/app', { recursive: true });
+    fs.mkdirSync(__dirname + '/app');
+    fs.writeFileSync(__dirname + '/app/package.json', '{ "type": "module" }');
+    await node.admin('service_create', { name: 'later', type: 'org.test.words' });
+    console.log(await node.client().service('later').words());
+    await node.close();
+  })();
+  const fs = require('node:fs');`);
+  const { stdout, stderr } = spawnSync(process.execPath, ['--pending-deprecation', program],
+    { timeout: 60000, encoding: 'utf8' });
+  assert.equal(stdout, 'imported,required,one,two\n', stderr);
+  assert.doesNotMatch(stderr, /\(node:\d+\)/);
+});
+
 test('exits of the program do not disable its service', async () => {
   const marker = path.join(folder, 'creating');
   // The program exits while the node waits for the new instance.

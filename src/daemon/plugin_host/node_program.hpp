@@ -14,6 +14,10 @@ namespace tools {
 
 // Runs descriptor 3 as the main module, under the name of the first argument.
 constexpr char kNodeLoader[] = R"js({
+if (parseInt(process.versions.node) < 26) {
+  console.error(`Node.js 26 or later is needed, but ${process.execPath} is ${process.version}`);
+  process.exit(1);
+}
 const fs = require('fs'), path = require('path'), vm = require('vm'), Module = require('module');
 const named = process.argv[1] = path.resolve(process.argv[1]);
 const file = fs.existsSync(named) ? fs.realpathSync(named) : named;
@@ -21,22 +25,14 @@ const bytes = Buffer.alloc(fs.fstatSync(3).size), url = require('url').pathToFil
 const source = bytes.toString('utf8', 0, fs.readSync(3, bytes, 0, bytes.length, 0));
 const locals = ['exports', 'require', 'module', '__filename', '__dirname'];
 for (const name of locals) delete globalThis[name];
-let isModule = false;
+let format = 'commonjs';
 try { vm.compileFunction(source.replace('#!', '//'), locals); } catch (error) {
-  isModule = /\b(import|export|await)\b/.test(source);
+  if (/\b(import|export|await)\b/.test(source)) format = 'module';
 }
-if (isModule && Module.register) {
-  Module.register('data:text/javascript,' + encodeURIComponent(`let main;
-    export function initialize(data) { main = { ...data, format: 'module', shortCircuit: true }; }
-    export const resolve = (name, context, next) => name === main.url ? main : next(name, context);
-    export const load = resolve;`), { data: { url, source } });
-  import(url);
-} else {
-  const main = process.mainModule = Module._cache[file] = new Module(file);
-  Object.assign(main, { id: '.', filename: file, paths: Module._nodeModulePaths(main.path) });
-  main._compile(source, file);
-  main.loaded = true;
-}
+const main = { url, source, format, shortCircuit: true };
+const hook = (name, context, next) => name === url || name === file ? main : next(name, context);
+Module.registerHooks({ resolve: hook, load: hook });
+Module.runMain(file);
 })js";
 
 // Returns the command that precedes the file's path and arguments. It is empty unless the "#!" line

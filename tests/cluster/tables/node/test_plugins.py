@@ -21,7 +21,8 @@ CLASSES = {
     }''',
 }
 IMPORTS = {
-    'module': "import * as raftcs from 'raftcs'; import { word } from './part.mjs'; await 0;",
+    'module': "import * as raftcs from 'raftcs'; import { word as part } from './part.mjs'; "
+              "const word = await (import.meta.main && part);",
     'commonjs': "const raftcs = require('raftcs'), word = require.main === module && 'beside';",
 }
 LATE = b'''#!/usr/bin/env node
@@ -112,7 +113,7 @@ def start(cluster: TableCluster, system: str, kinds: tuple = tuple(CLASSES)) -> 
     Path(cluster.folder, 'node_modules').mkdir()
     Path(cluster.folder, 'node_modules/raftcs').symlink_to(ROOT)
     (folder / 'part.mjs').write_text("export const word = 'beside';")
-    # With an explicit type, no release of Node.js guesses the kind of a module.
+    # With an explicit type, Node.js does not guess the kind of a module.
     (folder / 'package.json').write_text(f'{{"type": "{system}"}}')
     for kind in kinds:
         cluster.install(1, f'{kind}.run', plugin(kind, system))
@@ -128,6 +129,7 @@ class Plugins(unittest.TestCase):
             client = start(cluster, 'module')
             for kind in CLASSES:
                 self.assertEqual(client.service(kind).run(0), 'beside')
+            self.assertNotRegex(cluster.servers[1].text(), r'\(node:\d+\)')  # a warning
 
     def test_start_serving_returns_and_background_work_finishes(self) -> None:
         with TableCluster(1) as cluster:

@@ -8,7 +8,8 @@
 const { isModuleNamespaceObject, isProxy } = require('node:util').types;
 
 const COMPARED_ITEMS_MAX = 1000;
-const MUTATORS = new Map([[Map.prototype, ['set', 'delete', 'clear']],
+const MUTATORS = new Map([
+  [Map.prototype, ['set', 'getOrInsert', 'getOrInsertComputed', 'delete', 'clear']],
   [Set.prototype, ['add', 'delete', 'clear']]]);
 const ADVICE = "Keep state in a table, or end the name of a cache in 'Cache'";
 

@@ -35,6 +35,7 @@ test('a change fails the call and is undone, in strict and in sloppy mode', () =
   for (const change of ['s.counts.a += 1', 's.counts.b = 1', 'delete s.counts.a', 's.bare.a = 1',
     'Object.assign(s.counts, { a: 2 })', 's.list.push(1)', 's.list.sort()', 's.list[0] = 1',
     's.list.length = 0', 's.list.length = 5', 's.map.set(1, 1)', 's.map.clear()', 's.map.a = 1',
+    's.map.getOrInsert(1, 1)', 's.map.getOrInsertComputed(1, () => 1)',
     's.map.get("a").n++', 's.set.add(1)', 's.set.forEach((x) => x.pop())',
     's.deep.plans[0].ids.add(1)', 's.deep.plans[0].more = 1']) {
     const message = new RegExp(`cannot change the field '${/s\.(\w+)/.exec(change)[1]}'.*Cache`);

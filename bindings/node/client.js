@@ -130,8 +130,7 @@ class Client {
   #readers = [];
   #abandonedLoops = new FinalizationRegistry((loop) => this.#release(loop));
   #watchers = new Set(); // called after each change of state
-  #closed;
-  #tellClosed;
+  #closed = Promise.withResolvers();
 
   /** Starts to connect. Calls wait for the session. `session` is a token of exportSession(). */
   constructor(settings, { session } = {}) {
@@ -140,7 +139,6 @@ class Client {
     const made = native.create(pairsOf(given));
     if (Array.isArray(made)) throw new RaftcsError(made[0], made[1]);
     this.#handle = made;
-    this.#closed = new Promise((resolve) => { this.#tellClosed = resolve; });
     try {
       check(native.open(made, session));
       const fd = check(native.openFd(made));
@@ -381,7 +379,7 @@ class Client {
   }
 
   #onClosed() {
-    this.#tellClosed();
+    this.#closed.resolve();
     this.onSessionEnd?.();
     this.#requests.length = 0; // unacknowledged, so a resumed session receives them
     const calls = this.#waiting.splice(0);
@@ -482,7 +480,7 @@ class Client {
     const made = new Client({ ...this.#settings, 'client.capabilities': undefined,
       'client.push.ack': undefined, 'client.expiry': 'report' });
     this.#companions.add(made);
-    made.#closed.then(() => this.#companions.delete(made));
+    made.#closed.promise.then(() => this.#companions.delete(made));
     return made;
   }
 
@@ -514,7 +512,8 @@ class Client {
   async close({ keepSession = false } = {}) {
     this.#isClosing = true;
     if (!this.#socket.destroyed) native.close(this.#handle, Number(keepSession));
-    await Promise.all([this.#closed, ...Array.from(this.#companions, (each) => each.close())]);
+    await Promise.all([this.#closed.promise,
+      ...Array.from(this.#companions, (each) => each.close())]);
     if (!this.#socket.destroyed) {
       this.#socket.destroy();
       native.destroy(this.#handle);

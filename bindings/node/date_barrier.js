@@ -15,8 +15,7 @@ class DateBarrier {
     const { prototype } = Date;
     if (!(date instanceof Date) || Object.isFrozen(prototype)) return false;
     if (this.#originals.size === 0) SETTERS.forEach((name) => this.#wrap(prototype, name));
-    if (!this.#listeners.has(date)) this.#listeners.set(date, []);
-    this.#listeners.get(date).push(listener);
+    this.#listeners.getOrInsert(date, []).push(listener);
     return true;
   }
 

@@ -50,8 +50,7 @@ class Locks {
   #idle = [];
 
   static of(client) {
-    if (!Locks.#all.has(client)) Locks.#all.set(client, new Locks(client));
-    return Locks.#all.get(client);
+    return Locks.#all.getOrInsertComputed(client, () => new Locks(client));
   }
 
   constructor(client) {
@@ -94,8 +93,7 @@ class Locks {
     const line = lock.toString('latin1');
     const before = this.#lines.get(line);
     if (before !== undefined && !waits) throw notInTime();
-    let leave;
-    const left = new Promise((resolve) => { leave = resolve; });
+    const { promise: left, resolve: leave } = Promise.withResolvers();
     const all = Promise.all([before, left]).then(() => {}); // does not retain earlier results
     this.#lines.set(line, all);
     all.then(() => { if (this.#lines.get(line) === all) this.#lines.delete(line); });

@@ -332,7 +332,7 @@ function entriesOf(value) {
 
 /** Without lone surrogates, which UTF-8 cannot hold. */
 function isText(value) {
-  return typeof value === 'string' && !/\p{Surrogate}/u.test(value);
+  return typeof value === 'string' && value.isWellFormed();
 }
 
 module.exports = { Encoded, Pairs, Reader, STATE_DEPTH_MAX, Writer, bytesOf, encode, entriesOf,

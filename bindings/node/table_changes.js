@@ -99,10 +99,8 @@ class HeldFields {
   #missed = new Set(); // the places of changes that a read may not have seen
 
   at(holder, name) {
-    if (!this.#byName.has(name)) this.#byName.set(name, new Map());
-    const fields = this.#byName.get(name);
-    if (!fields.has(holder)) fields.set(holder, new HeldField(holder, name));
-    return fields.get(holder);
+    return this.#byName.getOrInsertComputed(name, () => new Map())
+      .getOrInsertComputed(holder, () => new HeldField(holder, name));
   }
 
   #check(field) {

@@ -10,7 +10,7 @@ const { isWaitInDependency } = require('./code_origin.js');
 
 const HOOK_FRAME = /node:(internal\/)?(async_hooks|promise_hooks)/;
 // These only wait. Code that uses their result needs an await or then() of its own.
-const PASSIVE_FRAME = /at (Promise|Function)\.(all|allSettled) \(<anonymous>\)/;
+const PASSIVE_FRAME = /at Promise\.(all|allSettled) \(<anonymous>\)/;
 const ADVICE = 'A command is a transaction, so all of its work must be synchronous. For later ' +
   'work, use ctx.after()';
 const DEPENDENCY_ADVICE = '. If this code is a bundled dependency, give esbuild ' +

@@ -4,7 +4,6 @@
 const { inspect } = require('node:util');
 const { isPlainObject } = require('./msgpack.js');
 
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numerals = new WeakMap(); // Number object -> the digits that it stands for
 const originals = new WeakMap(); // object or array -> the text that it was parsed from
 
@@ -27,12 +26,8 @@ function numberOf(numeral) {
   return boxed;
 }
 
-function parseNumbers(text) {
-  const numbers = [];
-  const indexed = text.replace(TOKEN,
-    (token) => (token[0] === '"' ? token : numbers.push(numberOf(token)) - 1));
-  return JSON.parse(indexed, (_, value) => (typeof value === 'number' ? numbers[value] : value));
-}
+const parseNumbers = (text) => JSON.parse(text,
+  (_, value, { source }) => (typeof value === 'number' ? numberOf(source) : value));
 
 function parseJson(text) {
   const value = parseNumbers(text);

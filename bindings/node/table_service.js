@@ -3,8 +3,7 @@
 
 const { createHash } = require('node:crypto');
 const path = require('node:path');
-const { inspect, types: { isAsyncFunction, isGeneratorObject, isNativeError, isPromise } } =
-  require('node:util');
+const { inspect, types: { isAsyncFunction, isGeneratorObject, isPromise } } = require('node:util');
 const { txn } = require('./library.js');
 const { recordOwnCaller } = require('./code_origin.js');
 const { Refused, checkName, definitionOf, isSubscription } = require('./service_types.js');
@@ -175,7 +174,7 @@ function lock(instance) {
 
 /** Names the innermost line of the user's own code, not one of a package that it called. */
 function reasonOf(error) {
-  if (!isNativeError(error)) return `it threw ${inspect(error)}`;
+  if (!Error.isError(error)) return `it threw ${inspect(error)}`;
   const frames = [...String(error.stack).matchAll(/^ +at (?:.*?\()?(?:file:\/\/)?(\/.+:\d+):\d+/gm)]
     .map(([, place]) => place).filter((place) => path.dirname(place) !== __dirname);
   const place = frames.find((each) => !each.includes('/node_modules/')) ?? frames[0];

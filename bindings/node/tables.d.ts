@@ -81,9 +81,6 @@ export type Input<T> = [Type] extends [T] ? unknown
   : T extends readonly ['tuple', ...infer U] ? Readonly<{ [I in keyof U]: Input<U[I]> }>
   : { [K in Exclude<keyof T, Omissible<T>>]: Input<T[K]> } & { [K in Omissible<T>]?: Input<T[K]> };
 
-// Keeps tsc from inferring a declaration from the values that it has to check.
-type Given<T> = [T][T extends unknown ? 0 : never];
-
 export interface FieldOptions {
   /** Former names, under which rows may have stored the field. */
   was?: string | readonly string[];
@@ -95,7 +92,8 @@ export interface FieldOptions {
  * field's default for each record.
  */
 export function field<T extends Type>(type: T,
-  options: FieldOptions & { default: Input<Given<T>> | (() => Input<Given<T>>) }): Field<T, true>;
+  options: FieldOptions & { default: Input<NoInfer<T>> | (() => Input<NoInfer<T>>) }):
+  Field<T, true>;
 export function field<T extends Type>(type: T, options: FieldOptions): Field<T, false>;
 
 /** A key; for a tuple key also its first element, or its leading elements. */
@@ -226,7 +224,7 @@ export interface TableContext extends QueryContext {
   /** The setting client.capabilities of the session. It throws outside onSessionStart. */
   readonly capabilities: ReadonlyMap<string, string>;
   /** Runs a task once: after a delay in milliseconds, or at a Date by the leader's clock. */
-  schedule<A>(when: number | bigint | Date, task: Task<A>, ...rest: Scheduled<Given<A>>): void;
+  schedule<A>(when: number | bigint | Date, task: Task<A>, ...rest: Scheduled<NoInfer<A>>): void;
   /** Sets or replaces a timer, which calls onTimer once. */
   after(delayMs: number | bigint, name: string): void;
   /** The same for a time of day, by the leader's clock. A number is as from Date.now(). */
@@ -246,14 +244,15 @@ type Body<C, A, R> = (ctx: C, args: Value<A>) => Input<R>;
 /** Declares a command, as a public field of a service. The role `read` may send a subscription. */
 export function command<A extends Fields = {}, R extends Type | undefined = undefined>(
   declared: { args?: A; result?: R; doc?: string; subscription?: boolean },
-  body: Body<TableContext, Given<A>, Given<R>>): Method<A, R> & Body<TableContext, A, R>;
+  body: Body<TableContext, NoInfer<A>, NoInfer<R>>): Method<A, R> & Body<TableContext, A, R>;
 /** Declares a query, as a public field of a service. */
 export function query<A extends Fields = {}, R extends Type | undefined = undefined>(
-  declared: { args?: A; result?: R; doc?: string }, body: Body<QueryContext, Given<A>, Given<R>>):
+  declared: { args?: A; result?: R; doc?: string },
+  body: Body<QueryContext, NoInfer<A>, NoInfer<R>>):
   Method<A, R> & Body<QueryContext, A, R>;
 /** Declares a command that only timers run, as a public field. `everyMs` makes it periodic. */
 export function task<A extends Fields = {}>(declared: { args?: A; everyMs?: number; doc?: string },
-  body: Body<TableContext, Given<A>, undefined>): Task<A> & Body<TableContext, A, undefined>;
+  body: Body<TableContext, NoInfer<A>, undefined>): Task<A> & Body<TableContext, A, undefined>;
 
 /** A method as a client calls it. */
 export type TableCall<A, Result> =

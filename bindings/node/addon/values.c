@@ -97,9 +97,7 @@ raftcs_packed_t packed_of(napi_env env, napi_value value) {
 }
 
 bool bytes_of(napi_env env, napi_value value, void** data, size_t* length) {
-  bool is_buffer = false;
-  napi_is_buffer(env, value, &is_buffer);
-  return is_buffer && napi_get_buffer_info(env, value, data, length) == napi_ok;
+  return napi_get_buffer_info(env, value, data, length) == napi_ok;
 }
 
 char* copy_text(napi_env env, napi_value value) {

@@ -35,7 +35,7 @@ napi_value element(napi_env env, napi_value array, uint32_t i);
 uint32_t length_of(napi_env env, napi_value array);
 raftcs_packed_t packed_of(napi_env env, napi_value value);
 
-// Returns false unless it is a Buffer or Uint8Array. Node.js 18 needs that check first.
+// Returns false unless it is a Buffer or Uint8Array.
 bool bytes_of(napi_env env, napi_value value, void** data, size_t* length);
 
 // Returns a copy that the caller frees, or NULL for a non-string, a NUL byte or exhausted memory.

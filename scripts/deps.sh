@@ -4,6 +4,8 @@
 #   deps.sh [run|test|full]    run: build and use; test (the default): also for test.sh;
 #                              full: also for test.sh --full and lint.sh, with some npm packages
 #
+# Debian's Node.js is too old, so `full` expects Node.js 26 and npm on PATH.
+#
 # Quick when all is there: it asks the package database only. Needs root or sudo otherwise.
 # Without apt it lists the packages and succeeds; CMake then reports any that are missing.
 set -euo pipefail
@@ -40,8 +42,7 @@ full_packages=(
 )
 
 # PROGRAM:PACKAGE. Many have these programs from elsewhere, so only missing ones are installed.
-tools=(node:nodejs node:libnode-dev npm:npm go:golang-go cargo:cargo javac:default-jdk-headless
-       chromium:chromium tsc:node-typescript esbuild:esbuild)
+tools=(go:golang-go cargo:cargo javac:default-jdk-headless chromium:chromium)
 for tool in "${tools[@]}"; do
   command -v "${tool%%:*}" >/dev/null || full_packages+=("${tool#*:}")
 done
@@ -55,7 +56,7 @@ case "$tier" in
 esac
 
 if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
-  [ "$tier" != full ] || wanted+=(prometheus nginx)
+  [ "$tier" != full ] || wanted+=(prometheus nginx 'nodejs (26 or later)' npm)
   echo "deps: apt is not available. Install your system's equivalents of these Debian packages:"
   echo "${wanted[*]}"
   exit 0
@@ -103,7 +104,12 @@ if [ "$tier" = full ]; then
     PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program usr/bin
   done
   PATH=$PATH:/usr/sbin:$cache/sbin command -v nginx >/dev/null || unpack nginx usr/sbin
-  # Debian lacks pino, zod and date-fns, so a test takes its libraries from npm.
+  if ! command -v npm >/dev/null || ! node "$(dirname "$0")/../bindings/node/build.js" --check; then
+    echo "deps: the full tests need Node.js 26 or later on PATH, with its headers and npm." >&2
+    echo "deps: Debian's is too old; install it from nodejs.org or conda-forge" >&2
+    exit 1
+  fi
+  # TypeScript, esbuild, and the libraries that a test uses in a service.
   libraries=$(dirname "$0")/../tests/cluster/tables/node/libraries
   if ! cmp -s "$libraries/package-lock.json" "$cache/npm/installed.json"; then
     echo "deps: installing npm packages into $cache/npm"
@@ -111,11 +117,6 @@ if [ "$tier" = full ]; then
     cp "$libraries"/package{,-lock}.json "$cache/npm"
     (cd "$cache/npm" && npm ci --ignore-scripts --no-audit --no-fund)
     cp "$libraries/package-lock.json" "$cache/npm/installed.json"
-  fi
-  # Debian's Node.js has @types/node, but other builds do not.
-  if [ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$cache/@types/node" ]; then
-    debians=$(apt-cache madison nodejs | awk '/dfsg/ { version = $3 } END { print version }')
-    [ -z "$debians" ] || unpack "nodejs=$debians" usr/share/nodejs/@types
   fi
 fi
 echo "deps: all ${#wanted[@]} packages are installed"

@@ -139,7 +139,8 @@ test_python() {
 test_node() {
   check node_seats seats node "$examples/seats/seats.js"
   for file in node/*.test.js; do
-    check "${file#*/}" limited node --expose-gc --test-reporter=tap "$file"
+    PATH=$cache/npm/node_modules/.bin:$PATH \
+      check "${file#*/}" limited node --expose-gc --test-reporter=tap "$file"
   done
 }
 

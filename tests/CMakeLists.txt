@@ -158,8 +158,9 @@ rcs_gtest(scenario DIR model/scenario DEPS raft)
 if(TARGET paper)
   target_sources(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/model/scenario/cluster.cpp)
 endif()
-find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
-  PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules ENV RAFTCS_TEST_CACHE)
+# scripts/deps.sh installs the packages of cluster/tables/node/libraries there.
+find_path(RAFTCS_NODE_MODULES typescript/package.json NO_DEFAULT_PATH
+  PATH_SUFFIXES npm/node_modules PATHS ENV RAFTCS_TEST_CACHE)
 # Later folders look for the targets of earlier ones.
 foreach(folder interface/abi bench bindings interface/capi bench/costs interface/documents
     cluster/engines model/explore interface/fixtures interface/fuzz model/history

@@ -42,7 +42,8 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
       add_test(NAME documents_${language}_readme
         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_client_examples.py ${language})
       set_tests_properties(documents_${language}_readme PROPERTIES TIMEOUT 600 LABELS documents
-        ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_NODE_TYPES=${RAFTCS_NODE_TYPES}")
+        ENVIRONMENT
+        "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_NODE_MODULES=${RAFTCS_NODE_MODULES}")
     else()
       rcs_skip(documents_${language}_readme "needs the tools for ${language}")
     endif()

@@ -17,7 +17,7 @@ from unittest import mock
 
 from pages import BUILD, ROOT, Page, blocks, run, tool
 
-NODE_TYPES = os.environ.get('RAFTCS_NODE_TYPES', '')
+NODE_MODULES = os.environ.get('RAFTCS_NODE_MODULES', '')
 GO = '''package main
 
 import ("context"; "errors"; "fmt"; "log"; "raftcs")
@@ -224,18 +224,17 @@ class Node(ClientPage):
         os.mkdir(os.path.join(self.folder, 'node_modules'))
         os.symlink(ROOT, os.path.join(self.folder, 'node_modules/raftcs'))
 
-    @unittest.skipUnless(shutil.which('tsc') and os.path.isdir(NODE_TYPES),
-                         'needs node-typescript and @types/node')
+    @unittest.skipUnless(os.path.isdir(NODE_MODULES), 'needs the npm packages of deps.sh full')
     def test_table_service(self):
         page = 'docs/extend/tables-typescript.md'
-        os.mkdir(f'{self.folder}/node_modules/@types')
-        os.symlink(NODE_TYPES, f'{self.folder}/node_modules/@types/node')
+        for name in ('@types', '.bin'):
+            os.symlink(f'{NODE_MODULES}/{name}', f'{self.folder}/node_modules/{name}')
         for name, heading in (('bank.ts', 'Write the service'), ('unit.ts', 'Test it'),
                               ('embed.ts', 'Deploy or embed it')):
             self.write(name, blocks(page, heading, 'ts')[0])
         self.write('keyed.ts', TYPESCRIPT_CLIENT % blocks(page, 'Call it', 'ts')[0])
         compile_bank = blocks(page, 'Deploy or embed it', 'sh')[0].splitlines()[0]
-        self.build(*compile_bank.removeprefix('npx ').split(), '--skipLibCheck', 'unit.ts',
+        self.build(*compile_bank.replace('npx ', 'node_modules/.bin/').split(), 'unit.ts',
                    'embed.ts', 'keyed.ts')
         self.says(['node', 'unit.js'], '300')
         self.says(['node', 'embed.js'], "{ owner: 'ann', cents: 300 }")

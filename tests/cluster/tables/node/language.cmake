@@ -34,34 +34,26 @@ set_tests_properties(${node_tests} PROPERTIES TIMEOUT 600 LABELS process ENVIRON
 list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
   tables_subscriptions_node tables_tasks_node tables_session_reads_node)
 
-find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)
-find_program(RAFTCS_ESBUILD esbuild)
-if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
+if(RAFTCS_NPM AND RAFTCS_NODE_MODULES)
   rcs_tables_test(programs/project typescript)
   set_property(TEST tables_project_typescript APPEND PROPERTY ENVIRONMENT
-    RAFTCS_NODE_TYPES=${RAFTCS_NODE_TYPES})
-  add_test(NAME tables_types_typescript COMMAND ${RAFTCS_TSC} --strict --noEmit --skipLibCheck
-    --target es2022 --lib es2022 --module node16 --typeRoots ${RAFTCS_NODE_TYPES}/.. --types node
-    ${node_here}/types.ts)
+    RAFTCS_NODE_MODULES=${RAFTCS_NODE_MODULES})
+  add_test(NAME tables_types_typescript COMMAND ${RAFTCS_NODE_MODULES}/.bin/tsc --strict --noEmit
+    --target es2025 --lib es2025 --module nodenext --typeRoots ${RAFTCS_NODE_MODULES}/@types
+    --types node ${node_here}/types.ts)
   set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 600)
   add_test(NAME tables_origins_node
-    COMMAND ${RAFTCS_NODE} ${node_here}/origins.test.js ${RAFTCS_ESBUILD})
+    COMMAND ${RAFTCS_NODE} ${node_here}/origins.test.js ${RAFTCS_NODE_MODULES}/.bin/esbuild)
   set_tests_properties(tables_origins_node PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
     "RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
-  list(APPEND node_tests tables_project_typescript tables_types_typescript tables_origins_node)
-else()
-  rcs_skip(tables_typescript "needs node-typescript, npm, esbuild and @types/node")
-endif()
-find_path(RAFTCS_NPM_LIBRARIES pino/package.json NO_DEFAULT_PATH PATH_SUFFIXES npm/node_modules
-  PATHS ENV RAFTCS_TEST_CACHE)
-if(RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NPM_LIBRARIES)
   add_test(NAME tables_libraries_node
-    COMMAND Python3::Interpreter ${node_here}/test_libraries.py ${RAFTCS_NPM_LIBRARIES})
+    COMMAND Python3::Interpreter ${node_here}/test_libraries.py ${RAFTCS_NODE_MODULES})
   set_tests_properties(tables_libraries_node PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
     "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
-  list(APPEND node_tests tables_libraries_node)
+  list(APPEND node_tests tables_project_typescript tables_types_typescript tables_origins_node
+    tables_libraries_node)
 else()
-  rcs_skip(tables_libraries_node "needs npm, esbuild and the npm packages of scripts/deps.sh full")
+  rcs_skip(tables_typescript "needs npm and the npm packages of scripts/deps.sh full")
 endif()
 set_property(TEST ${node_tests} APPEND PROPERTY LABELS full)

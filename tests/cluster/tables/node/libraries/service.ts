@@ -22,7 +22,7 @@ export default class Shop {
 
   orders = table('int', { email: 'str', due: 'timestamp' });
 
-  schema = z.object({ email: z.string().email() });
+  schema = z.object({ email: z.email() });
   log = winston.createLogger({ level: 'debug', transports: [
     new winston.transports.Console({ level: 'info' }),
     new winston.transports.File({ filename: `${folder}/winston.log` })] });

@@ -9,9 +9,9 @@ const client = new Client({ 'client.endpoints': process.argv[2],
 const shop = client.service('shop');
 const app = express();
 
-app.post('/orders/:id', (request, response, next) => {
-  shop.order(Number(request.params.id), 'ann@example.org').then(() => shop.count())
-    .then((count) => response.json(count), next);
+app.post('/orders/:id', async (request, response) => {
+  await shop.order(Number(request.params.id), 'ann@example.org');
+  response.json(await shop.count());
 });
 app.get('/losses', (request, response) => response.json(client.info().sessionsLost));
 

@@ -19,7 +19,7 @@ SKIPPED_CASES = [re.compile(pattern, re.M) for pattern in (
     r'^ *(?P<name>\w+) \([\w.]+\)(?:(?!^ *\w+ \([\w.]+\))[\s\S])*?skipped [\'"](?P<why>.*)[\'"]$',
     r': Skipped\n(?P<why>[\s\S]*?)^\[  SKIPPED \] (?P<name>[^\s,]+)',
     r'^\[ RUN      \] (?P<name>\w+)\n(?P<why>(?:[^[\n].*\n)*)\[  SKIPPED \]',
-    r'^ *ok \d+ - (?P<name>.*) # SKIP(?P<why>.*)',
+    r'^ *\ufe63 (?P<name>.*?)(?: \([\d.]+ms\))? # (?:SKIP$)?(?P<why>.*)',
     r'^ *--- SKIP: (?P<name>\S+)(?P<why>)')]
 # Unless they are verbose, unittest and cargo print only a count.
 SKIP_COUNT = re.compile(r'^(?:OK|FAILED) \(.*skipped=(\d+)|^test result: .* (\d+) ignored', re.M)

@@ -112,7 +112,7 @@ class Runner(unittest.TestCase):
     def test_skips_of_other_frameworks(self) -> None:
         for output in ('a.cpp:3: Skipped\nno disk\n[  SKIPPED ] a (0 ms)\n[  SKIPPED ] a\n',
                        '[ RUN      ] a\nno disk\n[  SKIPPED ] a\n[  SKIPPED ] a\n',
-                       '  ok 2 - a # SKIP no disk\n'):
+                       '  \ufe63 a (0.94ms) # no disk\n'):
             self.assertEqual(summary.skipped_cases(output), [('a', 'no disk')])
 
 

@@ -88,6 +88,8 @@ class ReleasedClusters(unittest.TestCase):
         with Members(2, ['snapshot.trailing_entries=1']) as cluster:
             expected = self.unpack(cluster, 'file-limit-0.8')
             shutil.copy(BUILD / 'plugins-hostile/rotating.so', cluster.plugins)
+            # Without this record, today's build of the plugin does not count as changed code.
+            Path(cluster.data(1), 'code').unlink()
             cluster.found()
             self.check_first_replies(cluster, expected)
             cluster.wait('the snapshot after the raise', lambda:

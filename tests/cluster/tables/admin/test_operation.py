@@ -103,7 +103,7 @@ class Operation(unittest.TestCase):
                 notes.add('fatal')
             cluster.wait('another leader', lambda: cluster.leader() != leader)
             notes.add('second')
-            self.assertEqual(len(notes.all()), 2)
+            self.assertEqual(notes.all()[1:], ['first', 'second'])
 
     def test_a_call_stays_the_same_when_a_deployment_adds_an_argument(self):
         with notes_cluster(1) as cluster:
@@ -160,7 +160,7 @@ class Operation(unittest.TestCase):
             cluster.servers[3].start()
             notes = cluster.connect().service('notes')
             notes.add('a row that no witness holds')
-            self.assertEqual(len(notes.all()), 2)
+            self.assertEqual(notes.all()[1:], ['first', 'second'])
             self.assertEqual(cluster.servers[3].stop(), 0)
             for path in Path(cluster.data(3)).iterdir():
                 self.assertNotIn(b'no witness holds', path.read_bytes())

@@ -48,6 +48,7 @@ void LevelFloor::lost_leadership() {
 
 void LevelFloor::poll() {
   phase_ = Phase::polling;
+  if (has_supporting_quorum({})) return polled({}, node_.view.term);  // this is the only voter
   offers_.ask_level_until(
       [this](const OffersByType& offers) {
         return has_supporting_quorum(offers.at(rsm::kLevelType));

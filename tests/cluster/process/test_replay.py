@@ -32,6 +32,7 @@ class Replay(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(
             support.Cluster(1, ['log.segment_bytes=1048576', *cls.settings]))
+        cls.must('table', 'quota')  # answered once the initial services are chosen
         shutil.copy(sum_file(1), os.path.join(cls.cluster.plugins, 'sum.so'))
         cls.data = os.path.join(cls.cluster.folder, 'node-1')
         cls.backup = os.path.join(cls.cluster.folder, 'backup')

@@ -3,10 +3,10 @@
 //! The library learns which push the application has and when it asks for the next, and then
 //! acknowledges. Push ids restart in each session, so an id of an older session is not passed on.
 
-use crate::shared::Shared;
 use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
 use std::os::raw::c_void;
+use std::panic::RefUnwindSafe;
 use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll, Waker};
 
@@ -19,19 +19,25 @@ pub struct Request {
     hold: Option<Arc<Hold>>,
 }
 
+/// The client that an inbox belongs to. Its handle is valid for as long as it lives.
+pub(crate) trait InboxOwner: Send + Sync + RefUnwindSafe {
+    fn inbox(&self) -> &Inbox;
+    fn handle(&self) -> *mut c_void;
+}
+
 /// Keeps a push unacknowledged until it is dropped, or until the task that took it asks again.
 #[derive(Debug)]
 struct Hold {
-    shared: Weak<Shared>,
+    owner: Weak<dyn InboxOwner>,
     id: u64,
     session: u64,
 }
 
 impl Drop for Hold {
     fn drop(&mut self) {
-        if let Some(shared) = self.shared.upgrade() {
+        if let Some(owner) = self.owner.upgrade() {
             let is_this = |held: &Held| held.session == self.session && held.id == self.id;
-            shared.inbox.release(shared.client, is_this);
+            owner.inbox().release(owner.handle(), is_this);
         }
     }
 }
@@ -128,8 +134,12 @@ impl Inbox {
         drop(content); // before the waker's code runs
     }
 
-    pub fn poll(&self, shared: &Arc<Shared>, context: &Context) -> Poll<Result<Option<Request>>> {
-        let client = shared.client;
+    pub fn poll<Owner: InboxOwner + 'static>(
+        &self,
+        owner: &Arc<Owner>,
+        context: &Context,
+    ) -> Poll<Result<Option<Request>>> {
+        let client = owner.handle();
         let task = context.waker().clone(); // an original may compare unequal to its clones
         self.release(client, |held| held.task.will_wake(&task));
         let mut content = self.content.lock().unwrap();
@@ -143,7 +153,8 @@ impl Inbox {
                 unsafe { sys::raftcs_client_hold_push(client, id, 1) };
                 unsafe { sys::raftcs_client_set_current_push(client, id) };
                 content.held.push(Held { task, id, session });
-                request.hold = Some(Arc::new(Hold { shared: Arc::downgrade(shared), id, session }));
+                let owner: Weak<Owner> = Arc::downgrade(owner);
+                request.hold = Some(Arc::new(Hold { owner, id, session }));
                 Poll::Ready(Ok(Some(request)))
             }
             Some(item) => Poll::Ready(item.map(Some)),

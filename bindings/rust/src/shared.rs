@@ -1,7 +1,7 @@
 //! The library's client. One thread takes its events, in batches, and wakes the waiting tasks.
 
 use crate::error::{check, text_of};
-use crate::requests::Inbox;
+use crate::requests::{Inbox, InboxOwner};
 use crate::slot::{Kept, Reply, Slot};
 use crate::{sys, Error, Outcome, Result};
 use std::cell::Cell;
@@ -84,6 +84,16 @@ impl Drop for Shared {
             sys::raftcs_client_destroy(self.client);
             sys::raftcs_queue_destroy(self.queue);
         }
+    }
+}
+
+impl InboxOwner for Shared {
+    fn inbox(&self) -> &Inbox {
+        &self.inbox
+    }
+
+    fn handle(&self) -> *mut c_void {
+        self.client
     }
 }
 

@@ -360,8 +360,8 @@ extern "C" {
         _: *mut *mut c_void,
     ) -> i32;
     pub fn raftcs_client_ack(_: *mut c_void, _: u64) -> i32;
-    pub fn raftcs_client_hold_push(_: *mut c_void, _: u64, _: i32) -> i32;
     pub fn raftcs_client_set_current_push(_: *mut c_void, _: u64) -> i32;
+    pub fn raftcs_client_hold_push(_: *mut c_void, _: u64, _: i32) -> i32;
     pub fn raftcs_client_admin(
         _: *mut c_void,
         _: *const c_char,

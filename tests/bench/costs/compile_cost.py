@@ -3,8 +3,8 @@
 
   compile_cost.py COMPILER [FLAG...]
 
-Time varies, so this counts what causes it. The bounds are about 5 % above the counts of g++ 12 on
-x86-64. docs/internals/benchmarks.md has the time.
+Time varies, so this counts what causes it. The bounds are about 5 % above the counts of GCC 16 on
+x86-64.
 """
 import re
 import subprocess
@@ -13,9 +13,9 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-BOUNDS = {'preprocessed characters': 2_330_000,
-          'functions before inlining': 700,
-          'machine instructions': 6_900}
+BOUNDS = {'preprocessed characters': 3_020_000,
+          'functions before inlining': 630,
+          'machine instructions': 5_950}
 
 
 def measure(compiler: list[str], folder: Path) -> dict[str, int]:

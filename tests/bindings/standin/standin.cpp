@@ -415,6 +415,13 @@ raftcs_status_t raftcs_client_query(raftcs_client_t* client, const char* service
   if (text == "consistency") text = "echo " + std::to_string(options->consistency);
   return start(client, RAFTCS_EVENT_QUERY_REPLY, tag, text, out_op);
 }
+raftcs_status_t raftcs_client_query_attended(raftcs_client_t* client, const char* service,
+                                             uint64_t tag, const void* query, size_t len,
+                                             const raftcs_call_options_t* options,
+                                             uint64_t* out_op) {
+  return raftcs_client_query(client, service, tag, query, len, options, out_op);
+}
+int32_t raftcs_client_is_replaceable(const raftcs_client_t*) { return 0; }
 raftcs_status_t raftcs_client_admin(raftcs_client_t* client, const char* endpoint, uint64_t tag,
                                     const char* verb, const char* args,
                                     const raftcs_call_options_t*, uint64_t* out_op) {

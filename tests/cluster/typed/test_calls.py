@@ -121,7 +121,10 @@ class Calls(unittest.TestCase):
         keys = ','.join(f'"{i}":0' for i in range(200_000))
         self.assertIn('0 is unknown', self.post('get', f'{{{keys}}}')['detail'])
         self.assertEqual(self.gateway.ask('POST', '/v1/sql/shop', f'{{{keys}}}').status, 400)
-        self.assert_result('count', '[{"b": 1, "a": 2, "b": 3, "c": 4}]', ['3', 'b=3', 'a=2'])
+        repeated = '[{"b": 1, "a": 2, "b": 3, "c": 4}]'
+        self.assertEqual(self.post('count', repeated), {'result': ['3', 'b=3', 'a=2']})
+        self.assertIn('two values for the key "b"',
+                      self.cluster.cli('invoke', 'shop', 'count', '--json', repeated).stderr)
 
     def test_deep_nesting(self) -> None:
         deep = '{"a":' + '[' * 60_000 + ']' * 60_000 + ',"b":1}'

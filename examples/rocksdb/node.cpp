@@ -40,9 +40,10 @@ static void run(raftcs_client_t* client, const std::string& line) {
   check(raftcs_event_info(event, &info));
   const std::string reply(static_cast<const char*>(info.data), info.data_len);
   if (info.status != RAFTCS_OK)
-    std::cout << "failed: " << info.text << std::endl;
+    std::cout << "failed: " << info.text << '\n';
   else
-    std::cout << (info.app_code == 0 ? "ok " : "refused: ") << reply << std::endl;
+    std::cout << (info.app_code == 0 ? "ok " : "refused: ") << reply << '\n';
+  std::cout.flush();
 }
 
 int main(int argc, char** argv) try {

@@ -98,6 +98,8 @@ def tidy(root, paths, folder, *options):
              '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
     tool = ['clang-tidy-22', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
             '--header-filter=' + shown, *options]
+    if language == 'c':  # the examples also compile as C99, which has no nullptr
+        tool.append('--checks=-modernize-use-nullptr')
     of_clang = ['--', *flags, '-Wreserved-identifier', gcc_option(), *ANALYZER_BUDGET]
     receipt = Receipt(root, tool + of_clang, ['cc', *flags, '-x', language, '-'], source,
                       ['.clang-tidy'])

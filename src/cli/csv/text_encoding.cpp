@@ -22,7 +22,7 @@ class TextDecoder {
         has_option_(encoding.has_value()),
         is_named_(!encoding.value_or("").empty()),
         name_(is_named_ ? encoding.value_or("") : "UTF-8") {
-    const iconv_t handle = iconv_open("UTF-8", name_.c_str());
+    iconv_t handle = iconv_open("UTF-8", name_.c_str());
     if (reinterpret_cast<intptr_t>(handle) == -1)
       throw Failure(kUsage, "the encoding \"" + name_ + "\" is unknown; iconv -l lists the names");
     converter_.reset(handle, iconv_close);

@@ -94,8 +94,11 @@ bool is_program(const std::string& path) {
 [[noreturn]] void probe(const char* path) {
   const int report = dup(STDOUT_FILENO);
   const int discard = open("/dev/null", O_WRONLY);
-  dup2(discard, STDOUT_FILENO);
-  dup2(discard, STDERR_FILENO);
+  if (report < 0) _exit(1);
+  if (discard >= 0) {
+    dup2(discard, STDOUT_FILENO);
+    dup2(discard, STDERR_FILENO);
+  }
   (void)!write(report, "+", 1);
   if (dlopen(name_of_file(path), RTLD_NOW | RTLD_LOCAL) == nullptr) (void)!write(report, "-", 1);
   _exit(0);

@@ -30,6 +30,7 @@ bool is_small() {
   FILE* file = std::fopen("/proc/self/statm", "re");
   if (file == nullptr) return false;
   size_t resident = 0, of_files = 0;
+  // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel writes them.
   const bool is_known = std::fscanf(file, "%*u %zu %zu", &resident, &of_files) == 2;
   std::fclose(file);
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));

@@ -150,6 +150,7 @@ TableThreads::TableThreads(TableEnvironment environment)
         for (const auto& work : std::exchange(*jobs, {})) work();
       }) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() finds the owner alive.
 TableThreads::~TableThreads() { stop(); }
 
 void TableThreads::post(TableJob&& job) {

@@ -269,6 +269,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
 WorkerDriver::WorkerDriver(const char* thread_name, Report report, Reserve reserve)
     : state_(std::make_shared<State>(thread_name, std::move(report), std::move(reserve))) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() finds the owner alive.
 WorkerDriver::~WorkerDriver() {
   state_->close();
   state_->join();

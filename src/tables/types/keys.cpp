@@ -15,7 +15,7 @@ void append_integer(In& in, std::string* key) {
   const bool is_negative = in->next_is_signed();
   const uint64_t bits = is_negative ? static_cast<uint64_t>(in->read_int("", INT64_MIN, -1))
                                     : in->read_uint("", UINT64_MAX);
-  const int bytes = (static_cast<int>(std::bit_width(is_negative ? ~bits : bits)) + 7) / 8;
+  const int bytes = (std::bit_width(is_negative ? ~bits : bits) + 7) / 8;
   *key += static_cast<char>(is_negative ? kZeroTag - 1 - bytes : kZeroTag + bytes);
   store::append_number(key, bits, static_cast<size_t>(bytes));
 }

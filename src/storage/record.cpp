@@ -71,9 +71,9 @@ RecordSeed::RecordSeed(const Uuid& incarnation, uint64_t segment_number) {
 
 uint32_t RecordSeed::checksum(uint64_t offset, const RecordHeader& header,
                               const void* payload) const {
-  static constexpr uint8_t kZeros[kRecordAlignBytes] = {};
+  static constexpr uint8_t kPadding[kRecordAlignBytes] = {};
   const uint32_t crc = crc32c(begin(offset, header), payload, header.length);
-  return crc32c(crc, kZeros, align_up(header.length, kRecordAlignBytes) - header.length);
+  return crc32c(crc, kPadding, align_up(header.length, kRecordAlignBytes) - header.length);
 }
 
 uint32_t RecordSeed::begin(uint64_t offset, const RecordHeader& header) const {

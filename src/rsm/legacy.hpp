@@ -17,12 +17,7 @@ constexpr char kEngineType[] = "org.raftcs.sql";
 
 // For a service without recorded capabilities, and a plugin file that declares none. The reply is
 // the refusal [0, SQLITE_BUSY, message].
-inline const ServiceCapabilities& capabilities(std::string_view type_id) {
-  static const ServiceCapabilities none;
-  static const ServiceCapabilities implied{
-      ServiceCapabilities::kOwnSessions | ServiceCapabilities::kEngine, 1, {"\x93\x00\x05", 3}};
-  return type_id == kEngineType ? implied : none;
-}
+const ServiceCapabilities& capabilities(std::string_view type_id);
 
 // That plugin's version string names its engine like this, and its fingerprint counts from this
 // behaviour version on.

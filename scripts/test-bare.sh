@@ -48,6 +48,9 @@ bootstrap() {
   echo "test-bare.sh: installing Debian $suite in $root"
   install -d -m 755 "$root"
   unshare --mount debootstrap --variant=minbase "$suite" "$root" "$mirror" | sed '/^I: /d'
+  # LLVM 22 is among the security updates, which an installed system has and debootstrap omits.
+  apt-get indextargets --format "deb \$(REPO_URI) $suite-security main" 'Label: Debian-Security' |
+    sed -n 1p >>"$root/etc/apt/sources.list"
   # The root shares the host's network, so its packages must not start daemons.
   printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
   chmod +x "$root/usr/sbin/policy-rc.d"

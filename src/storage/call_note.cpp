@@ -7,7 +7,6 @@
 
 #include "base/byte_io.hpp"
 #include "base/crc32c.hpp"
-#include "storage/record.hpp"
 
 namespace raftcs::storage {
 namespace {
@@ -36,8 +35,7 @@ NotedCall get_call(ByteReader* in) {
 
 }  // namespace
 
-CallNote::CallNote(sys::FileSystem& fs, const std::string& directory) : boot_(fs.boot()) {
-  const std::string path = join_path(directory, kCallNoteName);
+CallNote::CallNote(sys::FileSystem& fs, const std::string& path) : boot_(fs.boot()) {
   const auto there = fs.exists(path);
   if (!there) return;
   auto file = fs.open(path, *there ? sys::OpenMode::read_write : sys::OpenMode::create);

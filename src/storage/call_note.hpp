@@ -7,7 +7,7 @@
 //
 // This is best effort: after a read or write error there is no record.
 //
-// Threads: the apply thread.
+// Threads: the one that makes the calls.
 #pragma once
 
 #include <memory>
@@ -34,7 +34,7 @@ struct NotedCall {
 class CallNote {
  public:
   // Reads what the last process left. Requires: the directory is locked by the caller.
-  CallNote(sys::FileSystem& fs, const std::string& directory);
+  CallNote(sys::FileSystem& fs, const std::string& path);
 
   // The call in which that process died, and how many consecutive processes died there (0: none).
   const NotedCall& ended_in() const { return ended_in_; }

@@ -15,7 +15,6 @@
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"
-#include "server/core/current_call.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
 #include "server/decoupled/divergence_record.hpp"
@@ -42,7 +41,7 @@ class ServiceHome final : public rsm::TypeSource {
   // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
   void begins(plugin::Edition leaders, Index stored, EnginePlan engines);
   // Requires: there is no instance.
-  void note_calls_in(std::shared_ptr<CurrentCall> call) { call_ = std::move(call); }
+  void note_calls_in(std::shared_ptr<rsm::CallRecord> call) { call_ = std::move(call); }
   void restored(Index at);  // a checkpoint at this index was restored
   // Records the library before the first command runs. On an error the entry must not be applied.
   Status before(const raft::Entry& work);
@@ -71,7 +70,7 @@ class ServiceHome final : public rsm::TypeSource {
   void warn(const std::string& text);
 
   rsm::TypeSource& types_;
-  std::shared_ptr<CurrentCall> call_;
+  std::shared_ptr<rsm::CallRecord> call_;
   files::Home home_;
   rsm::Supervision supervision_;
   const plugin::HostWith supervised_, host_;

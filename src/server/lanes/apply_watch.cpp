@@ -4,25 +4,13 @@
 #include <set>
 #include <utility>
 
+#include "server/lanes/crash_rule.hpp"
 #include "storage/record.hpp"
 
 namespace raftcs::server {
 namespace {
 
-constexpr uint32_t kEndsMax = 2;  // consecutive crashes in the same call
 constexpr size_t kServicesTimed = 1024;
-
-std::string code_of(const std::string& type, const std::string& file, const std::string& version) {
-  std::string text = type;
-  if (!file.empty()) text += ", " + file;
-  if (!version.empty()) text += " " + version;
-  return "(" + text + ")";
-}
-
-std::string call_text(const storage::NotedCall& call) {
-  return "service '" + call.service + "' " + code_of(call.type, call.file, call.version) +
-         " was running " + call.function + (call.entry ? " at entry " + to_string(call.entry) : "");
-}
 
 bool is_same(const storage::NotedCall& noted, const rsm::CallPlace& place) {
   return noted.entry == place.entry && noted.function == place.function &&
@@ -40,19 +28,13 @@ ApplyWatch::ApplyWatch(rsm::TypeSource& types, sys::FileSystem& fs, const std::s
     : types_(types),
       fs_(fs),
       directory_(directory),
-      note_(fs, directory),
+      note_(fs, storage::join_path(directory, storage::kCallNoteName)),
       history_(fs, directory, history_entries),
       trials_(fs, directory) {
   if (auto skips = storage::read_skips(fs, directory)) skips_ = std::move(*skips);
 }
 
-std::string ApplyWatch::last_end() const {
-  if (note_.ends() == 0) return {};
-  const std::string times =
-      note_.ends() == 1 ? "" : ", " + std::to_string(note_.ends()) + " times in a row";
-  return "the process exited while " + call_text(note_.ended_in()) + times +
-         ": unless it was killed, the plugin crashed it";
-}
+std::string ApplyWatch::last_end() const { return crash_report(note_); }
 
 std::optional<RunningCall> ApplyWatch::running() const {
   const std::lock_guard lock(mutex_);
@@ -129,14 +111,10 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
   const storage::NotedCall& last = note_.ended_in();
   const bool repeats = place.entry || place.function == "create";
   const std::lock_guard lock(mutex_);
-  if (repeats && note_.ends() >= kEndsMax && call.same_place(last) &&
+  if (repeats && note_.ends() >= kProcessCrashesMax && call.same_place(last) &&
       call.plugin_mark == last.plugin_mark) {
     refused_ = last;
-    return {RAFTCS_ERR_PLUGIN_FAILED, "the process crashed " + std::to_string(note_.ends()) +
-                                          " times in a row while it ran, so it is not run again "
-                                          "until " +
-                                          (call.file.empty() ? "the plugin" : call.file) +
-                                          " is replaced or touched"};
+    return crash_refusal(call);
   }
   if (spent_now_ == nullptr || call.service != now_.service) {
     if (spent_.size() >= kServicesTimed) spent_.clear();
@@ -199,7 +177,7 @@ std::string ApplyWatch::services_of(const raft::Entry& entry, const rsm::Machine
     if (!used.empty() && used.count(service.num) == 0) continue;
     const rsm::TypeOrigin origin = types_.origin(service.type);
     text += (text.empty() ? "service '" : " or '") + service.name + "' " +
-            code_of(service.type, origin.file, origin.version);
+            code_text(service.type, origin.file, origin.version);
   }
   return text.empty() ? "no service" : text;
 }

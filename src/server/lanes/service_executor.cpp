@@ -98,6 +98,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     if (!std::visit([&](auto& each) { return this->on(each, out); }, *job)) break;
   }
   jobs->erase(jobs->begin(), job);
+  if (crash_guard_) crash_guard_->run_ends();
   // A new instance follows that of an earlier process, or the one with the name before a rename.
   if (home_.has_directory() && home_.home().openings != openings) sweep_instances(out);
   if (!has_instance()) return;
@@ -205,7 +206,12 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   files.next = files.durable = {};
   files.lost = files::Lost::no;
   home_.supervision().exit = rsm::ProcessExit::none;
-  home_.note_calls_in(job.call);
+  if (crash_guard_) {
+    crash_guard_->forward_to(job.call);
+    home_.note_calls_in(crash_guard_);
+  } else {
+    home_.note_calls_in(job.call);
+  }
   home_.begins(job.leaders, job.stored, job.engines);
   if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
     (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});

@@ -21,6 +21,7 @@
 #include "server/core/service_jobs.hpp"
 #include "server/decoupled/files_receiver.hpp"
 #include "server/decoupled/service_home.hpp"
+#include "server/lanes/crash_guard.hpp"
 
 namespace raftcs::server {
 
@@ -37,6 +38,7 @@ class ServiceExecutor {
   void set_clock(std::function<Mono()> clock) { digests_.set_clock(std::move(clock)); }
   // `has_jobs`: do jobs wait that run() was not given? `notify` gets ServiceDone::is_stopped.
   void supervise(std::function<bool()> has_jobs, std::function<void(ServiceDone&&)> notify);
+  void guard_with(std::shared_ptr<CrashGuard> guard) { crash_guard_ = std::move(guard); }
   // Runs jobs from the front, and leaves the unfinished ones in *jobs.
   void run(std::vector<ServiceJob>* jobs, ServiceDone* out);
   // Answers a job without running the plugin, for a service whose thread has not started.
@@ -84,6 +86,7 @@ class ServiceExecutor {
   std::atomic<uint64_t> epoch_{0};  // of the instance; 0: there is none
   std::atomic<uint64_t> wanted_epoch_{0};
   std::atomic<uint64_t> begun_{0};
+  std::shared_ptr<CrashGuard> crash_guard_;  // null in the simulator
   ServiceHome home_;
   rsm::Machine machine_;
   rsm::ApplyOutput output_;  // of the entry in progress

@@ -34,6 +34,13 @@ void ServiceThreads::prepare(ServiceNum service, Threads* threads) {
       std::make_unique<ServiceExecutor>(service, env_.plugins.registry().apart(), rsm::Limits{},
                                         options.lane_bounds, env_.fs, options.data_dir, files);
   threads->executor->set_clock(sys::mono_now);
+  threads->executor->guard_with(std::make_shared<CrashGuard>(
+      env_.plugins.registry().apart(), env_.fs, files_of(options.data_dir, service),
+      [this](const std::string& type) {
+        return std::ranges::none_of(env_.plugins.registry().list(), [&](const auto& file) {
+          return file.isolated && std::ranges::contains(file.types, type);
+        });
+      }));
   // A worker that reports nothing for long counts as stalled.
   threads->executor->set_pace(
       [this, threads] { return env_.ends || sys::mono_now() >= threads->report_at; });

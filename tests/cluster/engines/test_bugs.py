@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""A bug in one command or query of an engine leaves the cluster up. The engine is buggy.cpp."""
+import os
+import pathlib
+import re
+import tempfile
+import unittest
+
+from cluster.engines.stores import IN_PROCESS, StoreCluster, StoreTest
+from rig.support import wait_until
+
+
+class BuggyTest(StoreTest):
+    def start(self, count, *settings):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.cluster = self.use(StoreCluster(
+            count, 'buggy', 'buggy', (f'services.buggy.folder={self.folder}', *settings)))
+        self.cluster.found(tuple(range(1, count + 1)))
+        return self.cluster
+
+
+class Crashes(BuggyTest):
+    def crash_until_halted(self):
+        """Restarts nodes as a supervisor does. Returns the entry at which all have halted."""
+        cluster, crashes = self.cluster, dict.fromkeys(self.cluster.in_cluster, 0)
+        cluster.connect().start_submit('buggy', b'crash')
+
+        def have_halted():
+            for node in crashes:
+                if not cluster.servers[node].running():
+                    crashes[node] += 1
+                    self.assertLessEqual(crashes[node], 2, f'crashes of node {node}')
+                    cluster.servers[node].launch()
+            return all(count == 2 and 'not run again' in cluster.servers[node].text()
+                       for node, count in crashes.items())
+        wait_until(have_halted, 'the halt')
+        entry, = {re.search(r'was running apply at entry (\d+), 2 times in a row',
+                            cluster.servers[node].text())[1] for node in crashes}
+        for node in crashes:
+            cluster.servers[node].says(f'raftcs service skip buggy {entry}')
+        return entry
+
+    def test_the_command_can_be_skipped_and_no_replay_runs_it(self):
+        cluster = self.start(3, *IN_PROCESS)
+        self.assertEqual(cluster.call('add'), '1')
+        entry = self.crash_until_halted()
+        cluster.must('kv', 'put', 'other', 'services work')
+        cluster.must('service', 'skip', '--force', 'buggy', entry)
+        wait_until(lambda: cluster.cli('status', '--converged').returncode == 0, 'the recovery')
+        self.assertEqual(cluster.call('add'), '2')
+        for node in cluster.in_cluster:
+            cluster.servers[node].kill()
+            cluster.servers[node].start()
+        self.assertEqual(cluster.call('add'), '3')
+        cluster.must('status', '--converged')
+
+    def test_changed_code_runs_the_command(self):
+        cluster = self.start(1, *IN_PROCESS)
+        self.crash_until_halted()
+        (self.folder / 'corrected').touch()
+        cluster.servers[1].kill()
+        cluster.servers[1].start().says('not run again')
+        cluster.servers[1].kill()
+        os.utime(os.path.join(cluster.plugins, 'buggy.so'))
+        cluster.servers[1].start()
+        self.assertEqual(cluster.ask('count'), b'1')
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -232,10 +232,10 @@ struct raftcs_sink {
     uint32_t reserved;
     void *ctx;
     /* The reply to command number `entry` of the batch (0 for a query). app_code 0 is success,
-     * anything from 1 to 2^31-1 an application's own refusal. At most one per command; a command
-     * without one is answered with app_code 0 and no bytes. The bytes are copied.
-     * RAFTCS_ERR_TOO_LARGE: over 16 MiB, which not every client can read; nothing was kept, a
-     * shorter reply may follow. A query's result may be larger where limits.payload_bytes is. */
+     * 1 to 2^31-1 an application's own refusal. At most one per command; the default is app_code 0
+     * and no bytes. The bytes are copied. RAFTCS_ERR_TOO_LARGE: over 16 MiB. Unless a shorter reply
+     * follows, the client gets EVICTED from feature level 12; the app_code RAFTCS_ERR_EVICTED asks
+     * if it will (OK). A query's result may be larger where limits.payload_bytes is. */
     raftcs_status_t (*reply)(const raftcs_sink_t *sink, uint32_t entry, int32_t app_code,
                              const void *data, size_t len);
     /* Sends a server-started request to a session: numbered per session, delivered in order, again

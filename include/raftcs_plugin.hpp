@@ -113,8 +113,13 @@ class Answer {
  public:
   Answer(const raftcs_sink_t* sink, uint32_t entry) : sink_(sink), entry_(entry) {}
 
+  // A command's reply above 16 MiB is discarded: the command continues, and its client gets
+  // EVICTED. Below feature level 12, this throws instead.
   void reply(int32_t app_code, std::string_view data = {}) {
     const raftcs_status_t s = sink_->reply(sink_, entry_, app_code, data.data(), data.size());
+    if (s == RAFTCS_ERR_TOO_LARGE &&
+        sink_->reply(sink_, entry_, RAFTCS_ERR_EVICTED, nullptr, 0) == RAFTCS_OK)
+      return;
     if (s != RAFTCS_OK) throw Error(s, "the host did not take a reply");
   }
   // False: the session's window is full. (To a session that is gone: true, and dropped.)

@@ -21,6 +21,7 @@
 #include "plugin/descriptor.hpp"
 #include "plugin/loader.hpp"
 #include "plugin/settings_hosts.hpp"
+#include "rsm/evicted_reply.hpp"
 #include "rsm/services.hpp"
 #include "state_files/home.hpp"
 #include "sys/clock.hpp"
@@ -473,7 +474,9 @@ class Serving {
   }
 
   raftcs_status_t reply(uint32_t entry, int32_t app_code, const void* data, size_t size) {
-    if (replied_.empty()) return RAFTCS_ERR_BAD_STATE;  // hooks cannot reply
+    if (replied_.empty()) return RAFTCS_ERR_BAD_STATE;       // hooks cannot reply
+    if (app_code == rsm::kReplyEvicted && !is_query_batch_)  // see rsm::is_evicted
+      return ask_status(wire::ProgramReply{entry, app_code, {}});
     if (entry >= replied_.size() || app_code < 0 || (data == nullptr && size != 0))
       return RAFTCS_ERR_INVALID_ARGUMENT;
     if (replied_[entry]) return RAFTCS_ERR_BAD_STATE;

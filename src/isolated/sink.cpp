@@ -5,6 +5,7 @@
 
 #include "base/statuses.hpp"
 #include "rsm/applier.hpp"
+#include "rsm/evicted_reply.hpp"
 
 namespace raftcs::isolated {
 namespace {
@@ -88,6 +89,7 @@ Status pass_replies(const raftcs_sink_t* sink, const wire::ProgramDone& done) {
         sink == nullptr
             ? RAFTCS_ERR_BAD_STATE
             : sink->reply(sink, reply.entry, reply.app_code, reply.data.data(), reply.data.size());
+    if (status == RAFTCS_ERR_TOO_LARGE && rsm::is_evicted(sink, reply.entry)) continue;
     if (status != RAFTCS_OK)
       return {RAFTCS_ERR_PLUGIN_FAILED,
               "its reply to command " + std::to_string(reply.entry) +

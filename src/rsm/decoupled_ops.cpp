@@ -6,6 +6,7 @@
 
 #include "rsm/applier.hpp"
 #include "rsm/decoupled_state.hpp"
+#include "rsm/evicted_reply.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -56,6 +57,7 @@ void Applier::begin_apart(Service& service) {
   work.add(RaiseLevel{kLevelServices});
   work.add(CreateService{service.name, service.type_id, service.apply_version});
   if (s_.level >= kLevelFileCount) work.add(RaiseLevel{kLevelFileCount});
+  if (s_.level >= kLevelEvictedReplies) work.add(RaiseLevel{kLevelEvictedReplies});
   if (s_.table_quota.budget.push_bytes != 0) work.add(SetMemoryBudget{s_.table_quota.budget});
   work.add(all_sessions(service));
 }

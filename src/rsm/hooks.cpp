@@ -7,6 +7,7 @@
 #include <new>
 
 #include "rsm/applier.hpp"
+#include "rsm/evicted_reply.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -38,11 +39,20 @@ raftcs_status_t Applier::sink_reply(const raftcs_sink_t* sink, uint32_t entry, i
                                     const void* data, size_t len) {
   auto* call = static_cast<Call*>(sink->ctx);
   Applier& a = *call->applier;
-  if (entry >= a.waiting_.size() || app_code < 0 || (data == nullptr && len != 0))
+  if (entry >= a.waiting_.size() || (data == nullptr && len != 0))
     return RAFTCS_ERR_INVALID_ARGUMENT;
   Waiting& waiting = a.waiting_[entry];
+  if (app_code < 0) {  // only the question of is_evicted() may have such a code
+    const bool is_so =
+        app_code == kReplyEvicted && a.out_->replies[waiting.reply_at].app_code == kReplyEvicted;
+    return is_so ? RAFTCS_OK : RAFTCS_ERR_INVALID_ARGUMENT;
+  }
   if (waiting.replied) return RAFTCS_ERR_BAD_STATE;
-  if (len > a.s_.limits.reply_bytes_max) return RAFTCS_ERR_TOO_LARGE;
+  if (len > std::min(kAnswerBytesMax, a.s_.limits.reply_bytes_max)) {
+    if (a.s_.level >= kLevelEvictedReplies)
+      a.out_->replies[waiting.reply_at].app_code = kReplyEvicted;
+    return RAFTCS_ERR_TOO_LARGE;
+  }
   if (!a.reply_copies_.has_room_for(len)) return call->reply_anew(&waiting, app_code, data, len);
   a.take_reply(&waiting, app_code, a.reply_copies_.copy_into_room(data, len));
   return RAFTCS_OK;
@@ -50,7 +60,6 @@ raftcs_status_t Applier::sink_reply(const raftcs_sink_t* sink, uint32_t entry, i
 
 raftcs_status_t Applier::Call::reply_anew(Waiting* waiting, int32_t app_code, const void* data,
                                           size_t len) {
-  if (len > kAnswerBytesMax) return RAFTCS_ERR_TOO_LARGE;
   try {
     applier->take_reply(waiting, app_code, applier->reply_copies_.copy(data, len));
   } catch (const std::bad_alloc&) {

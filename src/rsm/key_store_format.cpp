@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rsm/evicted_reply.hpp"
+
 namespace raftcs::rsm {
 namespace {
 
@@ -24,7 +26,8 @@ KeyQueue read_key_queue(ChunkReader* in, const SnapshotHead& head) {
     const Bytes reply = in->blob();
     record.app_code = static_cast<int32_t>(app_code);
     record.reply = reply.view();
-    if (app_code > INT32_MAX || record.index > head.applied || queue.find(record.hash))
+    if (app_code > UINT32_MAX || !is_stored_app_code(record.app_code) ||
+        record.index > head.applied || queue.find(record.hash))
       in->fail("an idempotency key is invalid");
     if (in->ok()) queue.push_back(record);
   }

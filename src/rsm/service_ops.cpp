@@ -2,6 +2,7 @@
 //
 // Each operation replies even if it changes nothing, because a caller may be waiting.
 #include "rsm/applier.hpp"
+#include "rsm/evicted_reply.hpp"
 #include "rsm/table_state.hpp"
 #include "table_store/imported.hpp"
 
@@ -161,6 +162,9 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
     for (const auto& service : s_.services)
       if (service->apart != nullptr) give(*service, RaiseLevel{kLevelFileCount});
   }
+  if (s_.level < kLevelEvictedReplies && op.level >= kLevelEvictedReplies)
+    for (const auto& service : s_.services)
+      if (service->apart != nullptr) give(*service, RaiseLevel{kLevelEvictedReplies});
   if (s_.level < kLevelQuota && op.level >= kLevelQuota) introduce_quota(op.level);
   if (s_.level < kLevelKeyStore && op.level >= kLevelKeyStore)
     s_.names.use_store([this](ServiceNum num) { return s_.service(num) != nullptr; });

@@ -3,6 +3,7 @@
 #include "rsm/snapshot_format.hpp"
 
 #include "base/mutant.hpp"
+#include "rsm/evicted_reply.hpp"
 #include "rsm/key_store_format.hpp"
 
 namespace raftcs::rsm {
@@ -69,7 +70,7 @@ void get_replies(ChunkReader* in, const SnapshotHead& head, ReplyCache* replies)
     r.index = Index(in->varint());
     r.data = in->blob();
     if (at < least || at >= head.limits.replies_max || at > UINT64_MAX - floor.value ||
-        r.index > head.applied || r.app_code < 0 ||
+        r.index > head.applied || !is_stored_app_code(r.app_code) ||
         (r.state != CachedReply::State::applied && !is_refusal(r.state, in->version()) &&
          (r.state != CachedReply::State::waiting || in->version() < 3)))
       return in->fail("a cached reply is invalid");

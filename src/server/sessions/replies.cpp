@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.hpp"
+#include "rsm/evicted_reply.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/scheduler/evaluator.hpp"
@@ -14,6 +15,9 @@ namespace {
 
 constexpr const char* kInDoubtText =
     "the service is halted or stalled: the command may still be applied";
+constexpr const char* kEvictedReplyText =
+    "the command ran, but its reply exceeded 16 MiB and was discarded. Do not submit it again: "
+    "read its effects with a query, and ask for less in one command";
 
 const char* refusal_text(rsm::RefusalCause cause) {
   switch (cause) {
@@ -42,6 +46,7 @@ bool is_shed(const rsm::Reply& reply) {
 }
 
 CallEnding ending_of(const rsm::Reply& reply) {
+  if (reply.app_code == rsm::kReplyEvicted) return {.has_run = true};
   if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
     return CallEnding::replied(false, reply.app_code);
   if (reply.kind == rsm::ReplyKind::failed && reply.app_code == rsm::kFailedAsDuplicate)
@@ -158,7 +163,10 @@ void Replies::answer_commands(std::vector<rsm::Reply>& replies) {
     if (s.inflight > 0) --s.inflight;
     ++node_.counters.replies;
     clients_.mark_dirty(c);
-    if (has_reply)
+    if (has_reply && r.app_code == rsm::kReplyEvicted)
+      clients_.send(c,
+                    wire::RequestError{s.channel, r.id, RAFTCS_ERR_EVICTED, 0, kEvictedReplyText});
+    else if (has_reply)
       c.out.add_response(s.channel, r.id, r.app_code, r.data.data(), r.data.size(), r.index,
                          may_renew);
     else if (r.kind != rsm::ReplyKind::in_doubt)  // see report_in_doubt

@@ -9,6 +9,10 @@ import unittest
 from cluster.engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from rig.support import wait_until
 
+import raftcs
+
+EVICTED = -307
+
 
 class BuggyTest(StoreTest):
     def start(self, count, *settings):
@@ -64,6 +68,24 @@ class Crashes(BuggyTest):
         os.utime(os.path.join(cluster.plugins, 'buggy.so'))
         cluster.servers[1].start()
         self.assertEqual(cluster.ask('count'), b'1')
+
+
+class LargeReplies(BuggyTest):
+    def check(self, *settings):
+        cluster = self.start(1, *settings)
+        with self.assertRaisesRegex(raftcs.RaftcsError, 'the command ran') as raised:
+            cluster.call('large')
+        self.assertEqual(raised.exception.status, EVICTED)
+        self.assertEqual(cluster.call('add'), '2')
+        cluster.servers[1].kill()
+        cluster.servers[1].start()
+        self.assertEqual(cluster.call('add'), '3')
+
+    def test_isolated(self):
+        self.check()
+
+    def test_in_process(self):
+        self.check(*IN_PROCESS)
 
 
 if __name__ == '__main__':

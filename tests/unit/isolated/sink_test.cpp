@@ -33,6 +33,17 @@ TEST(Sink, SaysWhyAReplyIsRefused) {
             begin + "NO_MEMORY (status -100: memory ran out)");
 }
 
+TEST(Sink, AcceptsAReplyThatTheNodeEvicts) {
+  raftcs_sink_t sink{};
+  sink.reply = [](const raftcs_sink_t*, uint32_t, int32_t app_code, const void*,
+                  size_t) -> raftcs_status_t {
+    return app_code == RAFTCS_ERR_EVICTED ? RAFTCS_OK : RAFTCS_ERR_TOO_LARGE;
+  };
+  wire::ProgramDone done;
+  done.replies.push_back({0, 0, "large"});
+  EXPECT_EQ(pass_replies(&sink, done).text(), "");
+}
+
 TEST(Sink, NamesAMessageThatIsNotAllowedInACall) {
   EXPECT_EQ(ask_sink(nullptr, wire::ProgramPush{}).status().text(),
             "the plugin sent 'push', which is not allowed in this call");

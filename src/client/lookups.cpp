@@ -398,7 +398,7 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
       return {};
     case RAFTCS_ERR_PLUGIN_FAILED:  // perhaps only on that member: one more is asked
       if (m.digest != 0) break;
-      if (!c.query.is_outside || !s.bound() || !std::exchange(c.query.may_retry_failure, false))
+      if (has_no_other_member || !s.bound() || !std::exchange(c.query.may_retry_failure, false))
         break;
       ask_again(s, slot);
       nearest_.leave_alone(link, now);

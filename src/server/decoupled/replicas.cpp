@@ -439,7 +439,13 @@ wire::PeerSkip::Kind Replicas::fence_reads(ServiceNum service, Index entry) {
 void Replicas::screen(std::vector<QueryDone>& queries) {
   for (QueryDone& query : queries) {
     const ServiceReplica* replica = find(query.item.service);
-    if (replica == nullptr || !query.result.status.is_ok()) continue;
+    if (replica == nullptr) continue;
+    // A query that fails on a healthy replica fails on the leader too. And a client that reads from
+    // only this member would repeat it here.
+    if (query.result.status.code() == RAFTCS_ERR_PLUGIN_FAILED &&
+        !(query.item.may_move && node_.service_faults.contains(query.item.service)))
+      query.item.elsewhere = false;
+    if (!query.result.status.is_ok()) continue;
     const ReplyLedger& replies = replica->replies();
     Reads& reads = reads_[query.item.service];
     const bool is_settled =

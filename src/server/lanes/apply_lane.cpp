@@ -236,7 +236,10 @@ void ApplyLane::run_queries(ApplyQueries& job, ApplyDone* out) {
     }
     rsm::QueryResult result;
     result.status = other_past_;
-    if (other_past_.is_ok()) result = machine_.query(item.service, item.session, item.payload);
+    if (other_past_.is_ok()) {
+      result = machine_.query(item.service, item.session, item.payload);
+      item.elsewhere = false;  // a query that fails here fails on the leader too
+    }
     out->result_bytes += result.data.size();
     out->queries.push_back({std::move(item), std::move(result), machine_.applied()});
   }

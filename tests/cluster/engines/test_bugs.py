@@ -3,15 +3,17 @@
 import os
 import pathlib
 import re
+import shutil
 import tempfile
 import unittest
 
 from cluster.engines.stores import IN_PROCESS, StoreCluster, StoreTest
+from rig import checkout
 from rig.support import wait_until
 
 import raftcs
 
-EVICTED = -307
+EVICTED, PLUGIN_FAILED = -307, -502
 
 
 class BuggyTest(StoreTest):
@@ -86,6 +88,32 @@ class LargeReplies(BuggyTest):
 
     def test_in_process(self):
         self.check(*IN_PROCESS)
+
+
+class FailingQueries(BuggyTest):
+    def reader_on_follower(self):
+        cluster = self.cluster
+        follower = min(cluster.in_cluster - {cluster.leader()})
+        return self.enterContext(raftcs.Client({
+            'client.endpoints': cluster.endpoints(),
+            'client.reads_from': cluster.client[follower]}))
+
+    def test_a_decoupled_service_runs_the_query_once(self):
+        self.start(3, *IN_PROCESS).call('add')
+        with self.assertRaisesRegex(raftcs.RaftcsError, 'the query has a bug') as raised:
+            self.reader_on_follower().query('buggy', b'throw')
+        self.assertEqual(raised.exception.status, PLUGIN_FAILED)
+        self.assertEqual((self.folder / 'throw').read_text(), '.')
+
+    def test_an_inline_service_reports_the_cause(self):
+        cluster = self.start(3, *IN_PROCESS)
+        path = os.path.join(cluster.plugins, 'faulty.so')
+        shutil.copy(checkout.BUILD / 'plugins-hostile' / 'faulty.so', path + '.new')
+        os.rename(path + '.new', path)
+        cluster.must('service', 'create', 'faulty', 'org.test.faulty')
+        with self.assertRaisesRegex(raftcs.RaftcsError, 'the query fails') as raised:
+            self.reader_on_follower().query('faulty', b'throw')
+        self.assertEqual(raised.exception.status, PLUGIN_FAILED)
 
 
 if __name__ == '__main__':

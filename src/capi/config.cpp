@@ -219,6 +219,7 @@ Result<server::Options> server_options(const config::Config& v) {
   o.holds_deployments = v.boolean("plugins.hold_deployments");
   o.waits_for_debugger = v.boolean("plugins.wait_for_debugger");
   o.query_workers_max = static_cast<uint32_t>(u64(v, "plugins.query_workers"));
+  o.isolated.query_channels = o.query_workers_max;
   o.service_settings = v.services();
   o.cluster_name = v.text("cluster.name");
   RCS_ASSIGN(members, config::parse_cluster(v.text("server.cluster")));

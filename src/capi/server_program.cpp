@@ -90,6 +90,7 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
   RCS_ASSIGN(parsed, parse_hello(hello));
   const auto backlog = std::make_shared<PipeBacklog>();
   isolated::Launch launch;
+  launch.query_channels = options.query_channels;
   launch.name = parsed.name;
   launch.timeout_ns = options.timeout_ns;
   launch.blocking_query_ns = options.blocking_query_ns;

@@ -175,8 +175,9 @@ constexpr Setting kSettings[] = {
      "separately to the old page versions that concurrent queries need.",
      nullptr},
     {"plugins.query_workers", Type::integer, "4", "1..64", "",
-     "Maximum number of query workers of each table service. All but the first start only when "
-     "queries keep waiting.",
+     "Maximum number of queries that each service runs at once: the query workers of a table "
+     "service, or the query threads of a type with RAFTCS_SM_CONCURRENT_QUERY. All but the first "
+     "are used only when queries keep waiting.",
      nullptr},
     {"plugins.build_id", Type::text, "", "", "",
      "Identifies the code of embedded table services, such as by a commit hash. With it, "

@@ -268,7 +268,8 @@ const void* Instance::beside() {
   const Result<ReceivedMessage> word = complete([&]() -> Result<ReceivedMessage> {
     using Kind = net::IpcChannel::Kind;
     auto listening =
-        QueryChannels::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair);
+        QueryChannels::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair,
+                              launch_.query_channels);
     lines = listening ? std::move(*listening) : nullptr;
     if (lines == nullptr)
       return ReceivedMessage{{}, wire::ProgramDone{}};  // no fault of the process

@@ -107,6 +107,7 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   launch.is_cancelled = [flag = is_cancelled_] { return flag->load(); };
   launch.blocking_query_ns = options_.blocking_query_ns;
   launch.memory_bytes = options_.memory_bytes;
+  launch.query_channels = options_.query_channels;
 
   const LogLineFn say = [host](int level, std::string_view text) {
     host->log(host, level, text.data(), text.size());

@@ -22,6 +22,7 @@ struct Options {
   DurationNs timeout_ns = 60 * kNsPerSecond;
   DurationNs blocking_query_ns = 5 * kNsPerSecond;  // time limit of a query that blocks other calls
   uint64_t memory_bytes = 0;                        // memory limit of each process; 0: no limit
+  uint32_t query_channels = 4;  // of each process; one for each of the node's query threads
   Bounds bounds;
 };
 

@@ -38,6 +38,7 @@ struct Launch {
   DurationNs call_timeout_ns = 0;    // limit for commands, queries and hooks; 0: timeout_ns
   DurationNs blocking_query_ns = 0;  // see Options; 0: no limit
   uint64_t memory_bytes = 0;         // 0: no limit
+  uint32_t query_channels = 4;       // see Options
   // Optional. Polled while a call waits; once it is true, the call fails with kProcessKilled.
   std::function<bool()> is_cancelled;
   std::function<void(bool is_stopped)> on_stopped;  // optional; see rsm::Supervision

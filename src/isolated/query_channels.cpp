@@ -14,7 +14,6 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr std::ptrdiff_t kQueryChannelsMax = 4;
 constexpr DurationNs kLookNs = 50 * kNsPerMs;  // interval of checks for cancellation
 
 constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;      // how long a query may delay those after it
@@ -71,12 +70,13 @@ Status read_answer(const Bytes& frame, const raftcs_sink_t& sink) {
 
 }  // namespace
 
-QueryChannels::QueryChannels(int end_fd) : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)) {}
+QueryChannels::QueryChannels(int end_fd, uint32_t count)
+    : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)), count_(count) {}
 
-Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd,
-                                                             net::IpcChannel::Kind kind) {
-  std::shared_ptr<QueryChannels> lines(new QueryChannels(end_fd));
-  for (std::ptrdiff_t n = 0; n < kQueryChannelsMax; ++n) {
+Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd, net::IpcChannel::Kind kind,
+                                                             uint32_t count) {
+  std::shared_ptr<QueryChannels> lines(new QueryChannels(end_fd, count));
+  for (uint32_t n = 0; n < count; ++n) {
     RCS_ASSIGN(line, net::IpcChannel::listen(kind));
     lines->idle_.push_back({std::make_unique<net::IpcChannel>(std::move(line))});
   }
@@ -107,7 +107,7 @@ bool QueryChannels::meet(DurationNs timeout_ns) {
 bool QueryChannels::hangs() const {
   const std::lock_guard lock(mutex_);
   return std::count_if(late_.begin(), late_.end(),
-                       [](const Channel& line) { return line.hangs; }) == kQueryChannelsMax;
+                       [](const Channel& line) { return line.hangs; }) == count_;
 }
 
 std::optional<QueryChannels::Channel> QueryChannels::take() {

@@ -20,7 +20,8 @@ namespace raftcs::isolated {
 class QueryChannels final : public rsm::Beside {
  public:
   // `end_fd` becomes readable when the program's process exits; it is -1 if there is no process.
-  static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::IpcChannel::Kind kind);
+  static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::IpcChannel::Kind kind,
+                                                       uint32_t count);
   std::vector<std::string> addresses() const;
   bool meet(DurationNs timeout_ns);  // waits until the program is on all channels
 
@@ -40,13 +41,14 @@ class QueryChannels final : public rsm::Beside {
     size_t unanswered = 0;
     bool hangs = false;  // a query on this channel was abandoned
   };
-  explicit QueryChannels(int end_fd);
+  QueryChannels(int end_fd, uint32_t count);
   std::optional<Channel> take();
   void give(Channel&& line);
   void await(Channel line, std::span<const Asked> all, const rsm::Patience& patience,
              const Answered& answered);
 
   const sys::Descriptor end_;
+  const std::ptrdiff_t count_;
   std::atomic<bool> ended_{false};
   mutable std::mutex mutex_;
   std::vector<Channel> idle_;

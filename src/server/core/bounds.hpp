@@ -101,7 +101,6 @@ struct LaneBounds {
   // on a member where no caller waits.
   uint64_t in_loop_rows = 128, in_loop_unawaited_rows = 1024;
   uint64_t in_loop_unawaited_bytes_min = 4096;  // smaller ones are cheaper to apply many at a time
-  size_t query_threads = 4;                     // threads for one service's concurrent queries
   // A snapshot, scan or export that keeps more in old pages saves the old rows instead.
   uint64_t long_read_kept_bytes = 4 << 20;
 };

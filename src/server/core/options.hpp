@@ -69,7 +69,7 @@ struct Options {
   std::string plugins_dir;  // empty: no plugins
   DurationNs query_timeout_ns = 60 * kNsPerSecond;  // limits a concurrent query
   uint64_t files_memory_bytes = 64 << 20;           // memory for one service's changed pages
-  uint32_t query_workers_max = 4;                   // of each table service
+  uint32_t query_workers_max = 4;                   // or query threads, of each service
   std::string build_id;                             // of embedded table services; may be empty
   bool protects_deployments = true;                 // else no code counts as identified
   bool holds_deployments = true;                    // else hazardous changes only get warnings

@@ -50,7 +50,7 @@ void ServiceThreads::prepare(ServiceNum service, Threads* threads) {
         env_.outbox.post([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
       });
   threads->queries = std::make_unique<QueryThreads>(
-      options.lane_bounds.query_threads,
+      options.query_workers_max,
       [this, service, threads](std::vector<ReadBeside>&& queries, const auto& is_over) {
         run_queries(service, *threads, std::move(queries), is_over);
       });

@@ -6,6 +6,7 @@ import re
 import shutil
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster.engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from rig import checkout
@@ -114,6 +115,33 @@ class FailingQueries(BuggyTest):
         with self.assertRaisesRegex(raftcs.RaftcsError, 'the query fails') as raised:
             self.reader_on_follower().query('faulty', b'throw')
         self.assertEqual(raised.exception.status, PLUGIN_FAILED)
+
+
+class SlowQueries(BuggyTest):
+    def check(self, *settings):
+        cluster = self.start(1, 'plugins.query_workers=7', 'plugins.query_timeout_ms=120000',
+                             *settings)
+        cluster.call('add')
+        running = self.folder / 'wait'
+        running.touch()
+        with ThreadPoolExecutor(6) as pool:
+            try:
+                slow = []
+                for count in range(1, 7):
+                    slow.append(pool.submit(cluster.connect().query, 'buggy', b'wait'))
+                    wait_until(lambda count=count: running.stat().st_size >= count,
+                               f'{count} queries to run at once')
+                self.assertEqual(cluster.ask('count'), b'1')
+                self.assertFalse(any(query.done() for query in slow))
+            finally:
+                (self.folder / 'go').touch()
+        self.assertEqual([query.result().data for query in slow], [b'1'] * 6)
+
+    def test_isolated(self):
+        self.check()
+
+    def test_in_process(self):
+        self.check(*IN_PROCESS)
 
 
 if __name__ == '__main__':

@@ -1,5 +1,7 @@
 // replica_health.cpp: the part of ServiceReplica that detects divergence and describes faults.
 #include <algorithm>
+#include <format>
+#include <string_view>
 #include <utility>
 
 #include "server/core/digest_schedule.hpp"
@@ -11,6 +13,16 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kStallTimeoutNs = 10 * kNsPerSecond;  // without progress, a replica is stalled
+
+// How advice refers to a service's code.
+struct CodeTerms {
+  std::string_view noun, replace, listing;
+};
+constexpr CodeTerms kPluginFile{"plugin file",
+                                ". Rename a file of its plugin that can run it over the old one",
+                                "'raftcs plugin list --here'"};
+constexpr CodeTerms kProgram{
+    "program", ". Correct the program that embeds this node, and restart it", "the programs"};
 
 std::string list_entries(const ReplyAudit::Mismatch& report) {
   std::string text;
@@ -195,6 +207,8 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
                           found.code == FaultCode::process_killed;
   if (found.code == FaultCode::engine_corrupt || (is_engine_corrupt() && is_of_call))
     return corruption_advice();
+  const PluginFile plugin = context_.plugin_file(type_);
+  const CodeTerms& code = plugin.file.empty() && !plugin.types.empty() ? kProgram : kPluginFile;
   if (found.code == FaultCode::backlog_unwritten)
     return ". The commands stay in memory instead. Check the disk, and free space on it";
   if (found.code == FaultCode::checkpoint_slow)
@@ -209,26 +223,32 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
       node_.has(Trouble::no_space))
     return ". This member's disk is nearly full: free space. The node keeps trying";
   if (found.code == FaultCode::checkpoint_failed)
-    return ". Its backlog grows until commands are refused. Remove the cause, or install a "
-           "corrected plugin file and restart this member";
+    return std::format(
+        ". Its backlog grows until commands are refused. Remove the cause, or install a "
+        "corrected {} and restart this member",
+        code.noun);
   if (found.code == FaultCode::files_missing && instance_.barrier && node_.is_alone())
-    return ". Run the previous plugin file until the service halts, and then this one again";
+    return std::format(". Run the previous {} until the service halts, and then this one again",
+                       code.noun);
   if (found.needs_files())
     return node_.is_alone() ? ". No other member has its state files: restore a backup"
                             : ". Other members are asked for its state files";
   if (found.code == FaultCode::diverged) {  // replacing the plugin does not correct the state
     if (node_.is_alone())
-      return ". Install the plugin file that ran before, and restart this member";
+      return std::format(". Install the {} that ran before, and restart this member", code.noun);
     if (!condemned_at_ && !replies_.audit.is_outvoted())
-      return ". Compare 'raftcs plugin list --here' of all members, and start those that are down: "
-             "a majority can overrule the leader. If the wrong file is here, replace it and "
-             "restart this member";
-    const std::string install = ". Install the plugin file that the other members have, ";
+      return std::format(
+          ". Compare {} of all members, and start those that are down: "
+          "a majority can overrule the leader. If the wrong file is here, replace it and "
+          "restart this member",
+          code.listing);
+    const std::string install =
+        std::format(". Install the {} that the other members have, ", code.noun);
     if (!condemned_at_ && !replies_.audit.is_tainted()) return install + "and restart this member";
     return install + "run 'raftcs member reseed " + to_string(node_.identity.node) +
            "' because the checkpoint is wrong too, and restart this member";
   }
-  std::string replace = ". Rename a file of its plugin that can run it over the old one";
+  std::string replace(code.replace);
   if (is_out_of_memory(found.status))
     replace.insert(0,
                    ". Raise plugins.memory_bytes or the node's memory, and restart this member. If "

@@ -45,6 +45,10 @@ if(LMDB_FOUND)
   rcs_engine_plugin(tickets ${PROJECT_SOURCE_DIR}/examples/tickets.c)
 endif()
 rcs_engine_plugin(buggy buggy.cpp)
+add_executable(engine_buggy_node buggy_node.cpp)
+target_link_libraries(engine_buggy_node PRIVATE raftcs rcs_flags)
+set_target_properties(engine_buggy_node PROPERTIES
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines)
 
 rcs_engine_test(bugs TRUE "" test_bugs.py)
 rcs_engine_test(lmdb LMDB_FOUND liblmdb-dev test_lmdb.py Isolated)

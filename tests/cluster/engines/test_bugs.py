@@ -9,7 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster.engines.stores import IN_PROCESS, StoreCluster, StoreTest
-from rig import checkout
+from rig import checkout, ports, support
 from rig.support import wait_until
 
 import raftcs
@@ -142,6 +142,34 @@ class SlowQueries(BuggyTest):
 
     def test_in_process(self):
         self.check(*IN_PROCESS)
+
+
+class Advice(BuggyTest):
+    def test_a_new_cluster_warns_only_of_settings_that_stay_unused(self):
+        cluster = self.start(3, 'services.typo.folder=none')
+        cluster.call('add')
+        for server in cluster.servers.values():
+            server.says('services.typo.* are not used')
+            self.assertNotIn('services.buggy.*', server.text())
+
+    def test_an_embedded_node_is_told_to_correct_its_program(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        client, peer = ports.free_ports(2)
+        node = support.Server(os.path.join(folder, 'log'), [])
+        node.arguments = support.WITH_US + [
+            str(checkout.BUILD / 'plugins-engines' / 'engine_buggy_node'), 'server.id', '1',
+            'server.data', os.path.join(folder, 'data'), 'services.buggy.folder', folder,
+            'server.client_listen', f'tcp://127.0.0.1:{client}',
+            'server.peer_listen', f'tcp://127.0.0.1:{peer}']
+        self.addCleanup(node.stop)
+        node.start()
+        caller = self.enterContext(raftcs.Client(f'127.0.0.1:{client}'))
+        self.assertEqual(caller.submit('buggy', b'add').data, b'1')
+        caller.start_submit('buggy', b'throw')
+        node.says('raftcs service skip buggy')
+        self.assertIn('Correct the program that embeds this node', node.text())
+        self.assertNotIn('Rename', node.text())
+        self.assertNotIn('are not used', node.text())
 
 
 if __name__ == '__main__':

@@ -62,7 +62,7 @@ TEST_F(LeadersPlugins, AReplicaWithAnotherLibraryHaltsUntilItHasTheRightOne) {
       health(one).find("types.so has SQLite 3.53.2, and the leader runs it with SQLite 3.40.1"),
       std::string::npos)
       << health(one);
-  EXPECT_NE(health(one).find("Rename a file of its plugin"), std::string::npos);
+  EXPECT_NE(health(one).find("Correct the program that embeds"), std::string::npos);
   EXPECT_EQ(notes(one).find("n1;"), std::string::npos) << "it answers nothing";
   c().plugins[one] = kOld;  // the plugin file is replaced
   expect_all_the_same();

@@ -13,7 +13,7 @@
 #   trixie     the README's commands on Debian 13
 #
 # Needs root on Debian 12 for x86-64, `deps.sh full`, micromamba, debootstrap, qemu-user and
-# g++-aarch64-linux-gnu. Works in RAFTCS_BUILD (default: build/package).
+# GCC 16 as aarch64-linux-gnu-g++. Works in RAFTCS_BUILD (default: build/package).
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh

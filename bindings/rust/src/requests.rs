@@ -5,6 +5,7 @@
 
 use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
+use std::fmt;
 use std::os::raw::c_void;
 use std::panic::RefUnwindSafe;
 use std::sync::{Arc, Mutex, Weak};
@@ -26,11 +27,17 @@ pub(crate) trait InboxOwner: Send + Sync + RefUnwindSafe {
 }
 
 /// Keeps a push unacknowledged until it is dropped, or until the task that took it asks again.
-#[derive(Debug)]
 struct Hold {
     owner: Weak<dyn InboxOwner>,
     id: u64,
     session: u64,
+}
+
+// Rust 1.63 cannot derive this, because it prints a `Weak` only if it can print the value.
+impl fmt::Debug for Hold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Hold").finish_non_exhaustive()
+    }
 }
 
 impl Drop for Hold {

@@ -160,7 +160,7 @@ class Operation(unittest.TestCase):
             cluster.servers[3].start()
             notes = cluster.connect().service('notes')
             notes.add('a row that no witness holds')
-            self.assertEqual(notes.all()[1:], ['first', 'second'])
+            self.assertEqual(notes.all()[1:], ['a row that no witness holds'])
             self.assertEqual(cluster.servers[3].stop(), 0)
             for path in Path(cluster.data(3)).iterdir():
                 self.assertNotIn(b'no witness holds', path.read_bytes())

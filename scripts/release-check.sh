@@ -64,7 +64,7 @@ run_stage() {
 
 [ $# -gt 0 ] || set -- "${all_stages[@]}"
 for stage; do
-  printf '%s\n' "${all_stages[@]}" | grep -qxFe "$stage" && continue
+  grep -qxFe "$stage" < <(printf '%s\n' "${all_stages[@]}") && continue
   sed -n '2,/^set /s/^# \?//p' scripts/release-check.sh >&2
   [ "$stage" = --help ] && exit 0
   exit 2

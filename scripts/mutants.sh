@@ -8,6 +8,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/common.sh
 configure mutants build/mutants
-compile build/mutants unit_{raft,rsm,storage,state_files,server,tables,table_store} \
+compile build/mutants unit_{raft,rsm,storage,checkpoints,server,tables,table_store} \
   paper scenario raftcs-{explore,sim}
 exec tests/model/mutants/run.py build/mutants "$@"

@@ -55,7 +55,7 @@ export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/te
 # Each is a target and a ctest label. The rest can be run by hand:
 # cmake --build --preset asan && ctest --test-dir build/asan.
 asan_suites=(
-  unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,state_files}
+  unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,checkpoints}
   paper scenario
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
   replay_table_{declaration,value,tool,reply} replay_directory

@@ -92,7 +92,7 @@ function(rcs_gtest name)
     PROPERTIES TIMEOUT 600 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
-foreach(folder base raft rsm wire sys table_store tables storage state_files net plugin isolated config http client kv sql server replay)
+foreach(folder base raft rsm wire sys table_store tables storage checkpoints net plugin isolated config http client kv sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
 # It has the library's objects, because the function behind RCS_CHECK is not exported.

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/home.hpp"
 #include "isolated/options.hpp"
 #include "isolated/program.hpp"
 #include "isolated/query_channels.hpp"
@@ -19,7 +20,6 @@
 #include "rsm/machine.hpp"
 #include "rsm/services.hpp"
 #include "rsm/supervision.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::isolated {
 
@@ -37,7 +37,7 @@ class Instance {
     bool has_streams = false;    // the program supports stream sockets for queries
     bool saves = false;          // the program can write a snapshot concurrently with calls
     bool has_queries = false;    // it answers batches of queries, and none concurrently
-    bool has_files = false;      // state files (state_files/home.hpp)
+    bool has_files = false;      // state files (checkpoints/home.hpp)
     bool has_directory = false;  // those files are its own directory
   };
   Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "base/single_line.hpp"
+#include "checkpoints/home.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/program_output.hpp"
 #include "isolated/serve_queries.hpp"
@@ -23,7 +24,6 @@
 #include "plugin/settings_hosts.hpp"
 #include "rsm/evicted_reply.hpp"
 #include "rsm/services.hpp"
-#include "state_files/home.hpp"
 #include "sys/clock.hpp"
 #include "sys/gated_file_system.hpp"
 #include "tables/worker/serve.hpp"

@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "state_files/activity.hpp"
+#include "checkpoints/activity.hpp"
 #include "sys/descriptors.hpp"
 
 namespace raftcs::isolated {

@@ -7,6 +7,9 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
+#include "checkpoints/directory_reader.hpp"
+#include "checkpoints/directory_sealer.hpp"
+#include "checkpoints/home.hpp"
 #include "plugin/files_type.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/long_calls.hpp"
@@ -14,9 +17,6 @@
 #include "plugin/wrapped_type.hpp"
 #include "rsm/snapshot.hpp"
 #include "rsm/supervision.hpp"
-#include "state_files/directory_reader.hpp"
-#include "state_files/directory_sealer.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::plugin {
 namespace {

@@ -1,6 +1,6 @@
 // directory_type.hpp: gives a plugin's type its own directory (RAFTCS_DIRECTORY_EXTENSION).
 //
-// The wrapped type needs a location from its host: the service's home (state_files/home.hpp), or
+// The wrapped type needs a location from its host: the service's home (checkpoints/home.hpp), or
 // else a scratch directory, which the host offers as RAFTCS_DIRECTORY_EXTENSION and deletes itself.
 // Its snapshots only reference a checkpoint there.
 #pragma once
@@ -9,8 +9,8 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
+#include "checkpoints/checkpoint_reader.hpp"
 #include "raftcs_plugin.h"
-#include "state_files/checkpoint_reader.hpp"
 
 namespace raftcs::plugin {
 

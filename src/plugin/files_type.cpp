@@ -12,15 +12,15 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
+#include "checkpoints/copy.hpp"
+#include "checkpoints/home.hpp"
+#include "checkpoints/no_disk.hpp"
 #include "plugin/directory_type.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/readers.hpp"
 #include "plugin/store_files.hpp"
 #include "plugin/wrapped_type.hpp"
 #include "rsm/services.hpp"
-#include "state_files/copy.hpp"
-#include "state_files/home.hpp"
-#include "state_files/no_disk.hpp"
 
 namespace raftcs::plugin {
 namespace {

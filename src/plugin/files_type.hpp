@@ -1,7 +1,7 @@
 // files_type.hpp: gives a plugin's type its state files (RAFTCS_FILES_EXTENSION).
 //
 // The wrapped type needs only an optional location for the files from its host
-// (state_files/home.hpp). Its snapshots reference a checkpoint of the files or, without a location,
+// (checkpoints/home.hpp). Its snapshots reference a checkpoint of the files or, without a location,
 // include their contents.
 #pragma once
 

@@ -3,10 +3,10 @@
 
 #include <memory>
 
+#include "checkpoints/activity.hpp"
+#include "checkpoints/paths.hpp"
 #include "plugin/host_with.hpp"
 #include "raftcs_plugin_long_calls.h"
-#include "state_files/activity.hpp"
-#include "state_files/paths.hpp"
 
 namespace raftcs::plugin {
 

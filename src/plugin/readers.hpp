@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/view.hpp"
 #include "plugin/file_numbers.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
-#include "state_files/view.hpp"
 
 namespace raftcs::plugin {
 

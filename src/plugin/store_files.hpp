@@ -5,9 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "checkpoints/store.hpp"
 #include "plugin/file_numbers.hpp"
 #include "raftcs_plugin.h"
-#include "state_files/store.hpp"
 
 namespace raftcs::plugin {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "state_files/page.hpp"
+#include "checkpoints/page.hpp"
 
 namespace raftcs::plugin {
 

@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <string>
 
+#include "checkpoints/directory_root.hpp"
 #include "raftcs_plugin.h"
-#include "state_files/directory_root.hpp"
 
 namespace raftcs::replay {
 

@@ -14,13 +14,13 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/home.hpp"
 #include "isolated/loader.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/registry.hpp"
 #include "replay/scratch_directory.hpp"
 #include "rsm/call_record.hpp"
 #include "rsm/machine.hpp"
-#include "state_files/home.hpp"
 #include "storage/skips.hpp"
 
 namespace raftcs::replay {

@@ -10,9 +10,9 @@
 #include "base/crc32c.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
+#include "checkpoints/home.hpp"
 #include "plugin/files_type.hpp"
 #include "sim/spare_machine.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::sim {
 namespace {

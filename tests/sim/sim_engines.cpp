@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "checkpoints/directory_root.hpp"
 #include "server/core/state_files.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
-#include "state_files/directory_root.hpp"
 
 namespace raftcs::sim {
 namespace {

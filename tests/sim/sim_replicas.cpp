@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/paths.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
-#include "state_files/paths.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::sim {

@@ -2,7 +2,7 @@
 add_library(rcs_test_support STATIC sim_disk.cpp)
 target_include_directories(rcs_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR})
 target_link_libraries(rcs_test_support PRIVATE rcs_flags PUBLIC rcs_base rcs_sys)
-foreach(name unit_storage unit_state_files unit_plugin)
+foreach(name unit_storage unit_checkpoints unit_plugin)
   if(TARGET ${name})
     target_link_libraries(${name} PRIVATE rcs_test_support)
   endif()
@@ -10,7 +10,7 @@ endforeach()
 
 # A failed check stops nothing outside a node, and only that node within one. These tests must fail
 # with the check's own expression.
-foreach(name unit_storage unit_state_files unit_isolated unit_server)
+foreach(name unit_storage unit_checkpoints unit_isolated unit_server)
   if(TARGET ${name})
     target_sources(${name} PRIVATE fail_on_check.cpp)
     set_source_files_properties(fail_on_check.cpp TARGET_DIRECTORY ${name}

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/stream.hpp"
 #include "server/core/state_files.hpp"
-#include "state_files/stream.hpp"
 #include "storage/backup_format.hpp"
 
 namespace raftcs::server {

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/base64.hpp"
+#include "checkpoints/stream.hpp"
 #include "server/core/admin_json.hpp"
-#include "state_files/stream.hpp"
 
 namespace raftcs::server {
 namespace {

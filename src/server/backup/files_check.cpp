@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "checkpoints/directory_manifest.hpp"
 #include "server/core/state_files.hpp"
-#include "state_files/directory_manifest.hpp"
 #include "storage/record.hpp"
 #include "storage/snapshot_format.hpp"
 

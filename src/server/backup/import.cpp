@@ -6,12 +6,12 @@
 #include <system_error>
 #include <utility>
 
+#include "checkpoints/directory_sealer.hpp"
 #include "plugin/descriptor.hpp"
 #include "server/backup/import_source.hpp"
 #include "server/backup/prefilled_directory.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "server/services/services.hpp"
-#include "state_files/directory_sealer.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 

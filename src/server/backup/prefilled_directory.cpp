@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "state_files/paths.hpp"
+#include "checkpoints/paths.hpp"
 #include "storage/create.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"

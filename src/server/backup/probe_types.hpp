@@ -4,10 +4,10 @@
 
 #include <string>
 
+#include "checkpoints/home.hpp"
 #include "plugin/host_with.hpp"
 #include "rsm/machine.hpp"
 #include "server/core/state_files.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::server {
 

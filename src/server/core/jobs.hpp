@@ -21,7 +21,7 @@
 #include "rsm/idempotency_keys.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
-#include "state_files/home.hpp"
+#include "checkpoints/home.hpp"
 #include "storage/backup_format.hpp"
 #include "storage/data_dir.hpp"
 #include "storage/divergence_mark.hpp"
@@ -340,7 +340,7 @@ struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;
   ServiceNum service;
   Index at;
-  Bytes ask;  // state_files/copy.hpp; empty: the list
+  Bytes ask;  // checkpoints/copy.hpp; empty: the list
   uint64_t bytes_max = 1 << 20;
   uint64_t manifest = 0;  // files::CheckpointId
 };

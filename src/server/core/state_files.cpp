@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
+#include "checkpoints/stream.hpp"
 #include "plugin/files_type.hpp"
-#include "state_files/stream.hpp"
 
 namespace raftcs::server {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "checkpoints/checkpoint_reader.hpp"
 #include "plugin/directory_type.hpp"
 #include "rsm/snapshot.hpp"
-#include "state_files/checkpoint_reader.hpp"
 
 namespace raftcs::server {
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "checkpoints/paths.hpp"
 #include "server/core/audit_record.hpp"
-#include "state_files/paths.hpp"
 
 namespace raftcs::server {
 

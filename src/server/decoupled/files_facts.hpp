@@ -5,8 +5,8 @@
 
 #include "base/strong_id.hpp"
 #include "base/time.hpp"
+#include "checkpoints/home.hpp"
 #include "raft/types.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::server {
 

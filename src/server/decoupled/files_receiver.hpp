@@ -7,11 +7,11 @@
 #include <memory>
 #include <optional>
 
+#include "checkpoints/copy.hpp"
+#include "checkpoints/directory_copy.hpp"
+#include "checkpoints/home.hpp"
+#include "checkpoints/repair.hpp"
 #include "server/core/jobs.hpp"
-#include "state_files/copy.hpp"
-#include "state_files/directory_copy.hpp"
-#include "state_files/home.hpp"
-#include "state_files/repair.hpp"
 
 namespace raftcs::server {
 

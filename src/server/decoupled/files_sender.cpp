@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "checkpoints/directory_root.hpp"
 #include "server/decoupled/service_home.hpp"
-#include "state_files/directory_root.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -11,9 +11,9 @@
 #include <set>
 #include <string>
 
+#include "checkpoints/checkpoint_reader.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/library_record.hpp"
-#include "state_files/checkpoint_reader.hpp"
 
 namespace raftcs::server {
 

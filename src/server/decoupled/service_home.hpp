@@ -1,5 +1,5 @@
 // service_home.hpp: state machine types for a decoupled service, which pass the location of its
-// state files to each instance (state_files/home.hpp).
+// state files to each instance (checkpoints/home.hpp).
 //
 // A plugin is treated as missing if its library (plugin/library.hpp) differs from the leader's or
 // from the one that produced the local state, because results could diverge.
@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "checkpoints/home.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
@@ -18,7 +19,6 @@
 #include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
 #include "server/decoupled/divergence_record.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::server {
 

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include "checkpoints/paths.hpp"
 #include "rsm/machine.hpp"
-#include "state_files/paths.hpp"
 #include "storage/call_note.hpp"
 
 namespace raftcs::server {

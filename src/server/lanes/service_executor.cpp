@@ -6,10 +6,10 @@
 #include <mutex>
 
 #include "base/check.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/restart_trial.hpp"
-#include "state_files/directory_root.hpp"
 
 namespace raftcs::server {
 namespace {

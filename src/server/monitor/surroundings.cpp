@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "state_files/paths.hpp"
+#include "checkpoints/paths.hpp"
 
 namespace raftcs::server {
 

@@ -15,7 +15,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "state_files/paths.hpp"
+#include "checkpoints/paths.hpp"
 
 namespace raftcs::server {
 

@@ -6,7 +6,7 @@
 #include "raft/membership.hpp"
 #include "server/backup/restore.hpp"
 #include "server/start/damage.hpp"
-#include "state_files/paths.hpp"
+#include "checkpoints/paths.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"

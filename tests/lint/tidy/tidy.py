@@ -29,7 +29,7 @@ COMMENTED = CODE + ('.py', '.sh', '.js', '.mjs', '.ts', '.go', '.rs', '.java', '
 # May hold long lines or none of the usual form.
 DATA_FOLDERS = ('tests/interface/fixtures/', 'tests/interface/abi/frozen/')
 
-THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'state_files')
+THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'checkpoints')
 # The client's runtime, and the snapshot files and long reads that two lanes of a node share.
 THREAD_FILES = re.compile(r'src/client/runtime[^/]*$|src/storage/snapshot_files\.hpp$'
                           r'|src/table_store/long_read\.hpp$'
@@ -67,7 +67,7 @@ TOKENS = [
 ]
 # The core knows no service by name: types declare capabilities instead.
 CORE = tuple(f'src/{folder}/' for folder in ('rsm', 'server', 'raft', 'wire', 'plugin', 'isolated',
-                                             'state_files', 'storage', 'replay'))
+                                             'checkpoints', 'storage', 'replay'))
 CORE_LEGACY = 'src/rsm/legacy.hpp'
 # The folders of src/tables, lowest first. Its own files are above them all.
 TABLES_ORDER = [f'src/tables/{folder}' for folder in (

@@ -12,11 +12,11 @@
 #include <utility>
 #include <vector>
 
+#include "checkpoints/home.hpp"
 #include "isolated/loader.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/registry.hpp"
 #include "rsm/machine.hpp"
-#include "state_files/home.hpp"
 
 namespace raftcs::isolated {
 

@@ -7,10 +7,10 @@
 #include <set>
 #include <string>
 
+#include "checkpoints/home.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_plugin.hpp"
 #include "rsm/ops.hpp"
-#include "state_files/home.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::plugin::TEST_FILE {

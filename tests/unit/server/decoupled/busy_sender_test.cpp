@@ -1,6 +1,6 @@
 // A directory's transfer survives a leader whose snapshot thread is busy with a large snapshot.
+#include "checkpoints/directory_root.hpp"
 #include "sim/engine_machine.hpp"
-#include "state_files/directory_root.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "checkpoints/copy.hpp"
 #include "server/decoupled/service_home.hpp"
-#include "state_files/copy.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::server::TEST_FILE {

@@ -1,7 +1,7 @@
 // Transfers and leftovers of a service with its own directory, with the simulator's engine.
+#include "checkpoints/directory_root.hpp"
 #include "sim/engine_machine.hpp"
 #include "sim/spare_machine.hpp"
-#include "state_files/directory_root.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {

@@ -217,9 +217,9 @@ enum raftcs_fd_kind {
  * gives NULL. */
 RAFTCS_API raftcs_status_t raftcs_queue_open_fd(raftcs_queue_t *queue, int32_t kind, int *out_fd);
 
-/* Called on a library thread, or on a thread of yours inside a *_wait call, when the queue stops
- * being empty; coalesced. May call only raftcs_queue_interrupt, and must not block. NULL removes
- * it; that does not wait for a call under way. */
+/* Called on a library thread, or on a thread of yours inside a *_wait or raftcs_server_read* call,
+ * when the queue stops being empty; coalesced. May call only raftcs_queue_interrupt, and must not
+ * block. NULL removes it; that does not wait for a call under way. */
 typedef void (*raftcs_wakeup_fn)(uint64_t user_data);
 RAFTCS_API raftcs_status_t raftcs_queue_set_wakeup(raftcs_queue_t *queue, raftcs_wakeup_fn wakeup,
                                                    uint64_t user_data);
@@ -316,6 +316,9 @@ typedef struct raftcs_call_options {
      * characters; NULL: the caller. It needs a key with the role `vouch`. All users share that
      * key's idempotency keys, so make the user a part of `name`. */
     const char *user;
+    /* For raftcs_server_read and its barrier: the id of the type that the service must have, or
+     * the call gives INVALID_ARGUMENT. NULL: any. */
+    const char *type;
 } raftcs_call_options_t;
 
 /* For raftcs_client_query_wait: return UNSUPPORTED instead of sending a query that cannot run on
@@ -327,6 +330,8 @@ typedef struct raftcs_call_options {
 /* For a watch: also deliver an equal result, after a write to what the query has read. It may then
  * repeat a result without a write too. */
 #define RAFTCS_CALL_REPEAT 4u
+/* For raftcs_server_read: return BUSY instead of waiting until the instance is current. */
+#define RAFTCS_CALL_NO_WAIT 8u
 
 /* Checks the settings (client.endpoints is needed) and makes the object; connects nothing. `tag`
  * marks the events that belong to no operation. Without a queue (NULL) only the *_wait functions
@@ -558,6 +563,32 @@ RAFTCS_API raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t *serve
 RAFTCS_API raftcs_status_t raftcs_server_admin_wait(raftcs_server_t *server, const char *verb,
                                                     const char *args_json,
                                                     raftcs_event_t **out_event);
+
+/* Direct reads, for types with RAFTCS_SM_OWN_DIRECTORY and RAFTCS_SM_CONCURRENT_QUERY that this
+ * program has registered; others give UNSUPPORTED. See docs/extend/storage-engines.md.
+ *
+ * `sm` is what the type's create returned, and `query` has no data. The function follows the rules
+ * of a concurrent query, and must keep no pointer into the instance. A failure counts as a query's
+ * does, and CORRUPT reports corrupt files. Inside it, calls that wait give WRONG_THREAD. */
+struct raftcs_query;
+typedef raftcs_status_t (*raftcs_read_fn)(void *sm, const struct raftcs_query *query,
+                                          void *context);
+/* [waits] Waits until this member's instance is current for the consistency in `options`. Then
+ * calls `read` on this thread, and waits for a command that it may have seen. `read` runs at most
+ * once, and its result is valid only after OK.
+ *
+ * BUSY: the instance was replaced meanwhile, or it is not current and RAFTCS_CALL_NO_WAIT is set.
+ * PLUGIN_FAILED: `read` failed, or this member's replica has a fault, which health describes.
+ * NOT_FOUND: there is no such service. Also TIMED_OUT, and CLOSED once the server has stopped. */
+RAFTCS_API raftcs_status_t raftcs_server_read(raftcs_server_t *server, const char *service,
+                                              const raftcs_call_options_t *options,
+                                              raftcs_read_fn read, void *context);
+/* As the first wait of raftcs_server_read: one QUERY_REPLY follows in the server's queue, once the
+ * instance is current. Pass the event's index as min_index, but only for requests that arrived
+ * before this call. BUSY: 16,384 barriers are pending. */
+RAFTCS_API raftcs_status_t raftcs_server_read_barrier(raftcs_server_t *server, const char *service,
+                                                      uint64_t tag,
+                                                      const raftcs_call_options_t *options);
 
 enum raftcs_join_flags {
     RAFTCS_JOIN_LEARNER = 1 /* do not promote; a voter stays a voter */

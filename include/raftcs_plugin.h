@@ -74,9 +74,13 @@ enum raftcs_sm_flags {
                                           JSON object, which any administrator may see */
     RAFTCS_SM_OWN_DIRECTORY = 512,     /* minor 6. Keeps all its state in files of its own: see
                                           RAFTCS_DIRECTORY_EXTENSION */
-    RAFTCS_SM_TYPED = 1024             /* minor 7; older hosts ignore it. Refuses each name that it
+    RAFTCS_SM_TYPED = 1024,            /* minor 7; older hosts ignore it. Refuses each name that it
                                           does not declare with the code 1000001, so metrics may
                                           show the others */
+    RAFTCS_SM_TIME_OF_DAY = 2048       /* minor 7, and feature level 12. Commands, queries and
+                                          timers get unix_time_ms, which comes from the log and
+                                          never goes back. A pending timer is also called early
+                                          when that time is adjusted against cluster time */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a
@@ -268,8 +272,10 @@ typedef struct raftcs_apply_batch {
     uint32_t entry_stride;    /* bytes from one command to the next */
     uint32_t count;
     uint32_t apply_version;   /* the replicated behaviour version in force */
-    int64_t cluster_time_ns;  /* monotone over the log; the only clock allowed */
+    int64_t cluster_time_ns;  /* monotone over the log */
     const raftcs_command_t *commands;
+    /* minor 7 */
+    int64_t unix_time_ms;     /* with RAFTCS_SM_TIME_OF_DAY; otherwise 0 */
 } raftcs_apply_batch_t;
 
 typedef struct raftcs_query {
@@ -279,6 +285,8 @@ typedef struct raftcs_query {
     int64_t cluster_time_ns;  /* of the last applied entry */
     const void *data;
     size_t len;
+    /* minor 7 */
+    int64_t unix_time_ms;     /* as in a command, at the last entry that this member has applied */
 } raftcs_query_t;
 
 /* A session's beginning, change of presence, and end, as every replica sees them. */
@@ -304,9 +312,10 @@ typedef struct raftcs_session_event {
 typedef struct raftcs_timer {
     uint32_t struct_size;
     uint32_t apply_version;
-    int64_t cluster_time_ns; /* at least what next_timer_ns gave */
+    int64_t cluster_time_ns; /* at least what next_timer_ns gave; but see RAFTCS_SM_TIME_OF_DAY */
     /* minor 7 */
-    uint64_t index; /* of the log entry, as in a command */
+    uint64_t index;       /* of the log entry, as in a command */
+    int64_t unix_time_ms; /* as in a command */
 } raftcs_timer_t;
 
 /* A cluster begins with the state of a backup, or of a lone survivor. What the old one did after
@@ -422,9 +431,9 @@ typedef struct raftcs_sm_type {
     /* minor 4. Optional: a reply with this app_code (not 0) whose bytes begin with retry_prefix
      * means "nothing was done, send it again". It does not use up the command's idempotency key.
      *
-     * This, RAFTCS_SM_OWN_SESSIONS, RAFTCS_SM_STATUS_QUERY and an engine in the plugin's version
-     * are the capabilities of a type. The log records them when a service is created or
-     * upgraded. */
+     * This, RAFTCS_SM_OWN_SESSIONS, RAFTCS_SM_STATUS_QUERY, RAFTCS_SM_TIME_OF_DAY and an engine in
+     * the plugin's version are the capabilities of a type. The log records them when a service is
+     * created or upgraded. */
     int32_t retry_code;
     uint32_t retry_prefix_len; /* at most 64 */
     const void *retry_prefix;

@@ -66,9 +66,10 @@ struct Type {
 struct Command {
   uint64_t index;
   uint64_t session;
-  int64_t time_ns;  // cluster time, the only clock
+  int64_t time_ns;  // cluster time
   uint32_t apply_version;
   std::string_view data;
+  int64_t unix_time_ms = 0;  // with RAFTCS_SM_TIME_OF_DAY, as in Query and Timer
 };
 
 struct Query {
@@ -76,6 +77,7 @@ struct Query {
   int64_t time_ns;
   uint32_t apply_version;
   std::string_view data;
+  int64_t unix_time_ms = 0;
 };
 
 using Capabilities = std::vector<std::pair<std::string_view, std::string_view>>;
@@ -101,7 +103,18 @@ struct Timer {
   int64_t time_ns;
   uint32_t apply_version;
   uint64_t index = 0;  // of the log entry; 0: the host is older than minor 7
+  int64_t unix_time_ms = 0;
 };
+
+template <class Call>
+int64_t unix_time_ms_of(const Call& call) {
+  return call.struct_size > offsetof(Call, unix_time_ms) ? call.unix_time_ms : 0;
+}
+
+inline Query query_of(const raftcs_query_t& q) {
+  return {q.session, q.cluster_time_ns, q.apply_version,
+          {static_cast<const char*>(q.data), q.len}, unix_time_ms_of(q)};
+}
 
 struct Leap {
   uint64_t index;  // above each that was ever given
@@ -149,7 +162,7 @@ class CommandBatch {
     const auto* all = reinterpret_cast<const uint8_t*>(batch_->commands);
     const auto* c = reinterpret_cast<const raftcs_command_t*>(all + i * batch_->entry_stride);
     return {c->index, c->session, batch_->cluster_time_ns, batch_->apply_version,
-            {static_cast<const char*>(c->data), c->len}};
+            {static_cast<const char*>(c->data), c->len}, unix_time_ms_of(*batch_)};
   }
   Answer answer(size_t i) const { return Answer(sink_, static_cast<uint32_t>(i)); }
 
@@ -512,9 +525,8 @@ raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* b, const raftcs_sink
 template <class = void>
 raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
   return guard(of(sm), "query", [&] {
-    const Query query{q->session, q->cluster_time_ns, q->apply_version, view(q->data, q->len)};
     Answer answer(sink, 0);
-    of(sm)->query(query, answer);
+    of(sm)->query(query_of(*q), answer);
   });
 }
 template <class = void>
@@ -552,7 +564,7 @@ raftcs_status_t timer(void* sm, const raftcs_timer_t* t, const raftcs_sink_t* si
   return guard(of(sm), "timer", [&] {
     Answer answer(sink, 0);
     const uint64_t index = t->struct_size > offsetof(raftcs_timer_t, index) ? t->index : 0;
-    of(sm)->timer({t->cluster_time_ns, t->apply_version, index}, answer);
+    of(sm)->timer({t->cluster_time_ns, t->apply_version, index, unix_time_ms_of(*t)}, answer);
   });
 }
 template <class = void>
@@ -714,6 +726,12 @@ const raftcs_sm_type_t* descriptor_of(long) {
 
 }  // namespace detail
 
+// For raftcs::Server::read: calls `read` with the instance, as a query is called.
+template <class T, class Read>
+raftcs_status_t read_instance(StateMachine* sm, const raftcs_query_t& query, Read& read) {
+  return detail::guard(sm, "read", [&] { read(dynamic_cast<T&>(*sm), query_of(query)); });
+}
+
 template <class... Ts>
 const raftcs_sm_type_t* type_at(uint32_t i) {
   const raftcs_sm_type_t* types[] = {detail::descriptor_of<Ts>(0)...};
@@ -726,6 +744,7 @@ constexpr uint32_t count_of() {
 template <class... Ts>
 constexpr uint32_t host_minor_required() {
   uint32_t most = (std::is_base_of_v<DirectoryMachine, Ts> || ...) ? 6 : 0;
+  if ((((Ts::kType.flags & RAFTCS_SM_TIME_OF_DAY) != 0) || ...)) most = 7;
   for (uint32_t minor : {Ts::kType.host_minor_required...}) most = minor > most ? minor : most;
   return most;
 }

@@ -102,7 +102,7 @@ build_asan() {
 
 build_tsan() {
   configure tsan build/tsan -DRAFTCS_TOOLS=OFF &&
-    compile build/tsan -k 0 unit_net capi_{client,server}_test kv
+    compile build/tsan -k 0 unit_net capi_{client,server,direct_read}_test kv
 }
 
 # Builds the sanitizers' trees at idle priority, in the processor time that the tests leave. Errors
@@ -155,7 +155,7 @@ run_stage() {
         run_tests asan -j "$jobs" -L "^$(any_of "${asan_suites[@]}" "${asan_release_suites[@]}")$" ;;
     tsan-build) build_tsan ;;
     tsan-test) needs tsan-build && run_tests tsan -j $((jobs + 1)) -L '^unit_net$' ;;
-    tsan-capi-test) needs tsan-build && run_tests tsan -R '^capi_(client|server)_test$' ;;
+    tsan-capi-test) needs tsan-build && run_tests tsan -R '^capi_(client|server|direct_read)_test$' ;;
   esac
 }
 

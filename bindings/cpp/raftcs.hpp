@@ -41,6 +41,7 @@
 #pragma GCC diagnostic ignored "-Wshadow"
 #include "raftcs.h"
 #pragma GCC diagnostic pop
+#include "raftcs_detail/direct_read.hpp"
 
 namespace raftcs {
 
@@ -744,8 +745,7 @@ class Server {
     detail::check(raftcs_server_admin_wait(handle(), verb.c_str(), args_json.c_str(), &event));
     return std::string(Event(event).check().data());
   }
-  // Makes this node a voter of the cluster that server.join names. Safe to repeat.
-  // `flags`: raftcs_join_flags.
+  // Makes this node a voter of the cluster in server.join, with raftcs_join_flags. Safe to repeat.
   Server& join(Milliseconds timeout = Milliseconds{60'000}, uint32_t flags = 0) {
     raftcs_error_t* error = nullptr;
     detail::check(raftcs_server_join(handle(), flags, timeout.count(), &error), error);
@@ -756,6 +756,29 @@ class Server {
     const auto create = [this](auto... rest) { return raftcs_server_client(handle(), rest...); };
     const raftcs_config_t* settings = config != nullptr ? config->handle() : nullptr;
     return std::move(Client(create, settings, *pump_, std::move(on_event)).open());
+  }
+  // raftcs_server_read of the registered class T: returns reader(T&, const Query&), or rethrows.
+  template <class T, class Reader>
+  auto read(const std::string& service, Reader&& reader, const CallOptions& options = {}) {
+    return detail::read_result<T>(reader, [&, raw = Client::raw_options(options)](auto&& run) {
+      detail::check(detail::read<T>(handle(), service, raw, 0, run));
+    });
+  }
+  // As read() with RAFTCS_CALL_NO_WAIT. False means BUSY: discard what the reader has produced.
+  template <class T, class Reader>
+  bool try_read(const std::string& service, Reader&& reader, const CallOptions& options = {}) {
+    const raftcs_call_options_t raw = Client::raw_options(options);
+    const auto status = detail::read<T>(handle(), service, raw, RAFTCS_CALL_NO_WAIT, reader);
+    if (status != RAFTCS_ERR_BUSY) detail::check(status);
+    return status == RAFTCS_OK;
+  }
+  // The event's index is the min_index for requests that arrived before this call.
+  void read_barrier(const std::string& name, EventHandler done, const CallOptions& options = {}) {
+    const raftcs_call_options_t raw = Client::raw_options(options);
+    const uint64_t tag = pump_->add(std::move(done), true);
+    const raftcs_status_t status = raftcs_server_read_barrier(handle(), name.c_str(), tag, &raw);
+    if (status != RAFTCS_OK) pump_->remove(tag);
+    detail::check(status);
   }
   raftcs_server_info_t info() const {
     raftcs_server_info_t info{};

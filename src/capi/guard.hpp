@@ -32,17 +32,7 @@ void guard_void(F&& body) noexcept {
   }
 }
 
+using sys::CallbackScope;
 using sys::in_callback;
-
-class CallbackScope {
- public:
-  CallbackScope() : before_(in_callback) { in_callback = true; }
-  ~CallbackScope() { in_callback = before_; }
-  CallbackScope(const CallbackScope&) = delete;
-  CallbackScope& operator=(const CallbackScope&) = delete;
-
- private:
-  bool before_;
-};
 
 }  // namespace raftcs::capi

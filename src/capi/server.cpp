@@ -19,6 +19,7 @@
 #include "base/single_line.hpp"
 #include "capi/client_local.hpp"
 #include "capi/config.hpp"
+#include "capi/direct_read.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/io_threads.hpp"
@@ -101,11 +102,13 @@ class ServerCore final : public server::Observer {
       state_ = State::starting;
     }
     std::unique_ptr<server::Server> server;
+    std::shared_ptr<server::LocalQueries> reads;
     server::Info info;
     Status status;
     raftcs_status_t lacks = RAFTCS_OK;
     try {
       status = make(&server, &info);
+      if (server) reads = server->direct_reads();
     } catch (const std::bad_alloc&) {
       lacks = RAFTCS_ERR_NO_MEMORY;
     } catch (const std::system_error&) {
@@ -123,6 +126,7 @@ class ServerCore final : public server::Observer {
       std::lock_guard hold(lock_);
       state_ = failed ? State::idle : State::running;
       server_ = std::move(server);
+      reads_ = std::move(reads);
       client_address_.swap(info.client_address);
       peer_address_.swap(info.peer_address);
       start_ended_.notify_all();
@@ -198,6 +202,14 @@ class ServerCore final : public server::Observer {
     return RAFTCS_OK;
   }
 
+  raftcs_status_t direct_reads(DirectReader* out) {
+    std::lock_guard hold(lock_);
+    if (state_ == State::idle || state_ == State::starting) return RAFTCS_ERR_BAD_STATE;
+    if (!server_) return RAFTCS_ERR_CLOSED;
+    *out = {reads_, read_timeout_ms_};
+    return reads_ ? RAFTCS_OK : RAFTCS_ERR_UNSUPPORTED;
+  }
+
   const std::shared_ptr<Queue>& queue() const { return queue_; }
 
   raftcs_status_t admin_wait(const char* verb, const char* args_json, raftcs_event** out_event) {
@@ -255,9 +267,11 @@ class ServerCore final : public server::Observer {
       start_ended_.wait(hold, [&] { return state_ != State::starting; });
     }
     stop();
+    std::shared_ptr<server::LocalQueries> reads;
     std::unique_ptr<server::Server> server;
     {
       std::lock_guard hold(lock_);
+      reads = std::move(reads_);
       server = std::move(server_);
     }
     if (server) server->join();
@@ -426,6 +440,7 @@ class ServerCore final : public server::Observer {
   const std::shared_ptr<Queue> queue_;
   const uint64_t tag_;
   const bool is_witness_;
+  const int64_t read_timeout_ms_ = settings_.integer("client.request.timeout_ms");
   const std::shared_ptr<LineCount> lines_ = std::make_shared<LineCount>();
   std::atomic<bool> closed_{false};
   std::unique_ptr<raftcs_event> closed_event_;  // made in time, as the server's end may not fail
@@ -435,6 +450,7 @@ class ServerCore final : public server::Observer {
   std::condition_variable start_ended_;
   std::vector<plugin::EmbeddedType> types_;
   std::vector<EmbeddedProgram> programs_;  // changes only while idle
+  std::shared_ptr<server::LocalQueries> reads_;  // see Server::direct_reads()
   std::unique_ptr<server::Server> server_;
   uint64_t admin_calls_ = 0;
   std::string client_address_;  // lent to callers; set once, by the start that succeeds
@@ -559,6 +575,33 @@ raftcs_status_t raftcs_server_join(raftcs_server_t* server, uint32_t flags, int6
     auto core = server->core;  // another thread may destroy the handle while this one waits
     const bool wants_vote = (flags & RAFTCS_JOIN_LEARNER) == 0;
     return fail(core->join(wants_vote, raftcs::capi::deadline_after(timeout_ms)), out_error);
+  });
+}
+
+raftcs_status_t raftcs_server_read(raftcs_server_t* server, const char* service,
+                                   const raftcs_call_options_t* options, raftcs_read_fn read,
+                                   void* context) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (!service || !read) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
+    auto core = server->core;  // another thread may destroy the handle while this one reads
+    raftcs::capi::DirectReader reader;
+    if (auto bad = core->direct_reads(&reader)) return bad;
+    return reader.read(service, options, read, context);
+  });
+}
+
+raftcs_status_t raftcs_server_read_barrier(raftcs_server_t* server, const char* service,
+                                           uint64_t tag, const raftcs_call_options_t* options) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (!service) return RAFTCS_ERR_INVALID_ARGUMENT;
+    auto core = server->core;
+    if (!core->queue()) return RAFTCS_ERR_BAD_STATE;
+    raftcs::capi::DirectReader reader;
+    if (auto bad = core->direct_reads(&reader)) return bad;
+    return reader.add_barrier(service, options, core->queue(), tag);
   });
 }
 

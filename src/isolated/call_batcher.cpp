@@ -53,8 +53,8 @@ Bytes CallBatcher::next_query() const {
   const wire::ProgramQueries& call = queries_->call;
   RCS_CHECK(queries_->replies.size() < call.commands.size());
   const wire::ProgramCommand& next = call.commands[queries_->replies.size()];
-  return wire::encode_program(
-      wire::ProgramQuery{call.apply_version, call.time_ns, next.session, next.data});
+  return wire::encode_program(wire::ProgramQuery{call.apply_version, call.time_ns, next.session,
+                                                 next.data, 0, call.unix_time_ms});
 }
 
 // False: the query needs the node, which handles its requests and reports its errors.

@@ -230,6 +230,7 @@ std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query
   std::vector<rsm::QueryResult> results;
   if (!about_.has_queries) return results;
   wire::ProgramQueries call{{batch.front().apply_version, batch.front().cluster_time_ns, {}}};
+  call.unix_time_ms = batch.front().unix_time_ms;
   for (const raftcs_query_t& each : batch)
     call.commands.push_back({0, each.session, {static_cast<const char*>(each.data), each.len}});
   const Result<ReceivedMessage> word =

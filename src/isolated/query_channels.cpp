@@ -43,9 +43,9 @@ std::vector<Bytes> frames_of(std::span<const Asked> all, const rsm::Patience& pa
   for (const Asked& one : all) {
     const raftcs_query_t& query = *one.query;
     const std::string_view data(static_cast<const char*>(query.data), query.len);
-    frames.push_back(wire::encode_program(
-        wire::ProgramQuery{query.apply_version, query.cluster_time_ns, query.session, data,
-                           static_cast<uint64_t>(patience.timeout_ns / kNsPerMs)}));
+    frames.push_back(wire::encode_program(wire::ProgramQuery{
+        query.apply_version, query.cluster_time_ns, query.session, data,
+        static_cast<uint64_t>(patience.timeout_ns / kNsPerMs), query.unix_time_ms}));
   }
   return frames;
 }

@@ -251,6 +251,7 @@ class Serving {
     batch.apply_version = m.apply_version;
     batch.cluster_time_ns = m.time_ns;
     batch.commands = commands.data();
+    batch.unix_time_ms = m.unix_time_ms;
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       return t.apply(service_.sm, &batch, &sink_);
     });
@@ -258,8 +259,8 @@ class Serving {
 
   void on(const wire::ProgramQuery& m) {
     replied_.assign(1, false);
-    const raftcs_query_t query{sizeof query, m.apply_version, m.session,
-                               m.time_ns,    m.data.data(),   m.data.size()};
+    const raftcs_query_t query{sizeof query,  m.apply_version, m.session,     m.time_ns,
+                               m.data.data(), m.data.size(),   m.unix_time_ms};
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       return t.query(service_.sm, &query, &sink_);
     });
@@ -272,8 +273,8 @@ class Serving {
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       for (uint32_t i = 0; i < m.commands.size(); ++i) {
         const wire::ProgramCommand& c = m.commands[i];
-        const raftcs_query_t query{sizeof query, m.apply_version, c.session,
-                                   m.time_ns,    c.data.data(),   c.data.size()};
+        const raftcs_query_t query{sizeof query,  m.apply_version, c.session,     m.time_ns,
+                                   c.data.data(), c.data.size(),   m.unix_time_ms};
         replied_.assign(1, false);
         const bool is_ok =
             rsm::guarded(&text_, [&] { return t.query(service_.sm, &query, &sink_); }) == RAFTCS_OK;
@@ -330,7 +331,7 @@ class Serving {
   }
 
   void on(const wire::ProgramTimer& m) {
-    const raftcs_timer_t timer{sizeof timer, m.apply_version, m.time_ns, m.index};
+    const raftcs_timer_t timer{sizeof timer, m.apply_version, m.time_ns, m.index, m.unix_time_ms};
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       const auto run = rsm::function_of(t, &raftcs_sm_type_t::timer);
       return run == nullptr ? RAFTCS_OK : run(service_.sm, &timer, &sink_);

@@ -50,8 +50,9 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
   std::string what;
   Status status(RAFTCS_ERR_UNSUPPORTED, "the message is not a query");
   if (asked != nullptr) {
-    const raftcs_query_t query{sizeof query,   asked->apply_version, asked->session,
-                               asked->time_ns, asked->data.data(),   asked->data.size()};
+    const raftcs_query_t query{sizeof query,       asked->apply_version, asked->session,
+                               asked->time_ns,     asked->data.data(),   asked->data.size(),
+                               asked->unix_time_ms};
     const raftcs_sink_t sink = sink_into(&reply);
     const Mono until = sys::mono_in_ms(static_cast<int64_t>(asked->timeout_ms));
     const rsm::Patience patience{0, [until] { return sys::mono_now() >= until; }};

@@ -34,7 +34,7 @@ namespace {
 constexpr size_t kTypesMax = 256;  // per process, at any one time
 constexpr uint32_t kPassedFlags = RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
                                   RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS |
-                                  RAFTCS_SM_STATUS_QUERY | RAFTCS_SM_TYPED;
+                                  RAFTCS_SM_STATUS_QUERY | RAFTCS_SM_TYPED | RAFTCS_SM_TIME_OF_DAY;
 constexpr uint32_t kDiskFlags = RAFTCS_SM_ON_DISK | RAFTCS_SM_OWN_DIRECTORY;
 
 Instance& instance(void* sm) { return *static_cast<Instance*>(sm); }
@@ -64,7 +64,7 @@ raftcs_status_t session_hook(void* sm, const raftcs_session_event_t* event,
 }
 
 raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
-  wire::ProgramApply message{batch->apply_version, batch->cluster_time_ns, {}};
+  wire::ProgramApply message{batch->apply_version, batch->cluster_time_ns, {}, batch->unix_time_ms};
   message.commands.reserve(batch->count);
   const auto* at = reinterpret_cast<const uint8_t*>(batch->commands);
   for (uint32_t i = 0; i < batch->count; ++i, at += batch->entry_stride) {
@@ -81,13 +81,16 @@ raftcs_status_t query(void* sm, const raftcs_query_t* query, const raftcs_sink_t
   return instance(sm).query(wire::ProgramQuery{query->apply_version,
                                                query->cluster_time_ns,
                                                query->session,
-                                               {static_cast<const char*>(query->data), query->len}},
+                                               {static_cast<const char*>(query->data), query->len},
+                                               0,
+                                               query->unix_time_ms},
                             sink);
 }
 
 raftcs_status_t timer(void* sm, const raftcs_timer_t* timer, const raftcs_sink_t* sink) {
-  return instance(sm).change(
-      wire::ProgramTimer{timer->apply_version, timer->cluster_time_ns, timer->index}, sink);
+  return instance(sm).change(wire::ProgramTimer{timer->apply_version, timer->cluster_time_ns,
+                                                timer->index, timer->unix_time_ms},
+                             sink);
 }
 
 raftcs_status_t snapshot_begin(void* sm, void** out) {

@@ -137,6 +137,7 @@ rsm::ServiceCapabilities capabilities_of(const raftcs_sm_type_t& type,
       declared.flags |= Declared::kPresence;
   }
   if ((type.flags & RAFTCS_SM_STATUS_QUERY) != 0) declared.flags |= Declared::kStatusQuery;
+  if ((type.flags & RAFTCS_SM_TIME_OF_DAY) != 0) declared.flags |= Declared::kTimeOfDay;
   if (declared == Declared()) declared = rsm::legacy::capabilities(type.id);
   if (names_library(plugin_version)) declared.flags |= Declared::kEngine;
   return declared.is_valid() ? declared : Declared();

@@ -104,6 +104,8 @@ class DirectoryInstance {
   const void* extension(const char* id) {
     if (sm_ == nullptr || std::strcmp(id, RAFTCS_SM_CHECKPOINT_EXTENSION) == 0) return nullptr;
     if (std::strcmp(id, rsm::kBesideExtension) == 0) return beside_ == nullptr ? nullptr : &beside_;
+    if (std::strcmp(id, rsm::kReadableExtension) == 0)
+      return static_cast<rsm::Readable*>(queries_.get());
     const void* const found = type_.extension(sm_, id);
     if (found == nullptr || std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) != 0) return found;
     // The caller has only the wrapper's handle, but the plugin's function needs the plugin's own.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/mutant.hpp"
 #include "rsm/services.hpp"
 
 namespace raftcs::plugin {
@@ -36,18 +37,21 @@ void SharedQueries::end() {
 
 Status SharedQueries::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                             const rsm::Patience& patience) {
+  return read([&](void* sm) { return type_.query(sm, &query, &sink); }, patience);
+}
+
+Status SharedQueries::read(const Read& read, const rsm::Patience& patience) {
   const auto restarting = [] { return Status(RAFTCS_ERR_BUSY, "the service is restarting"); };
   std::unique_lock lock(mutex_);
   if (!is_open_) return restarting();
   ++running_;
   lock.unlock();
   std::string what;
-  const raftcs_status_t status =
-      rsm::guarded(&what, [&] { return type_.query(sm_, &query, &sink); });
+  const raftcs_status_t status = rsm::guarded(&what, [&] { return read(sm_); });
   if (status != RAFTCS_OK) on_failure_(status);
   lock.lock();
   if (--running_ == 0 && !is_open_) changed_.notify_all();
-  for (const uint64_t seen = begun_; succeeded_ < seen;) {
+  for (const uint64_t seen = begun_; succeeded_ < seen && !RCS_MUTANT("DR-06");) {
     if (!is_open_) return restarting();
     if (patience.is_over && patience.is_over())
       return {RAFTCS_ERR_RESOURCE_LIMIT,

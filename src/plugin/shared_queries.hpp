@@ -3,7 +3,7 @@
 // A query may see a command that is still running. If that command fails, it can be skipped, and
 // its effects never happened. So the answer waits for the command's outcome.
 //
-// Threads: query() any. All else belongs to the instance's thread.
+// Threads: query() and read() any. All else belongs to the instance's thread.
 #pragma once
 
 #include <condition_variable>
@@ -17,7 +17,7 @@
 
 namespace raftcs::plugin {
 
-class SharedQueries final : public rsm::Beside {
+class SharedQueries final : public rsm::Beside, public rsm::Readable {
  public:
   // `on_failure` gets the status of a failed query, on its thread and before end() returns.
   SharedQueries(const raftcs_sm_type_t& type, void* sm,
@@ -32,6 +32,7 @@ class SharedQueries final : public rsm::Beside {
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) override;
+  Status read(const Read& read, const rsm::Patience& patience) override;
 
  private:
   const raftcs_sm_type_t& type_;

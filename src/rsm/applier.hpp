@@ -116,7 +116,7 @@ class Applier {
   Status hook_call(Service* service, const char* function, F&& run);
   Status session_hook(Service* service, const char* function, Hook hook, const Session& session,
                       int32_t end_reason);
-  Result<bool> timer_is_due(const Service& service);
+  Result<LogTime> timer_of(const Service& service);
   Status run_timer(Service* service);
 
   // session_ops.cpp
@@ -126,6 +126,8 @@ class Applier {
   Status on(const Touch& op, uint64_t* outcome);
   Status on(const Expire& op, uint64_t* outcome);
   Status on(const Tick& op, uint64_t* outcome);
+  Status on(const SetTimeOfDay& op, uint64_t* outcome);
+  Status pass_time_of_day(Service& service);
   Status on(const Presence& op, uint64_t* outcome);
   Status set_connected(SessionNum num, bool connected, uint64_t* outcome);
   Status on(const TakeOver& op, uint64_t* outcome);

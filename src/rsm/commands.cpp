@@ -247,6 +247,7 @@ Status Applier::flush() {
   batch.apply_version = service->apply_version;
   batch.cluster_time_ns = now_.ns;
   batch.commands = commands_.data();
+  batch.unix_time_ms = s_.unix_ms(*service, now_);
   Call call(this, service, true);
   std::string what;
   raftcs_status_t status = service->call("apply", index_, &what, [&] {

@@ -2,13 +2,17 @@
 // calls.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <span>
 
+#include "base/bytes.hpp"
 #include "base/result.hpp"
+#include "base/strong_id.hpp"
 #include "base/time.hpp"
 #include "raftcs_plugin.h"
+#include "rsm/time_of_day.hpp"
 
 namespace raftcs::rsm {
 
@@ -45,6 +49,37 @@ class Beside {
                          const Answered& answered) {
     for (size_t i = 0; i < all.size(); ++i)
       answered(i, query(*all[i].query, *all[i].sink, patience));
+  }
+};
+
+// An internal extension of in-process instances that other threads may read directly. It returns a
+// Readable*, which lives as long as the instance.
+constexpr char kReadableExtension[] = "raftcs.readable/1";
+
+class Readable {
+ public:
+  using Read = std::function<raftcs_status_t(void* sm)>;
+  virtual ~Readable() = default;
+  // As Beside::query, with `read` in place of the type's function.
+  virtual Status read(const Read& read, const Patience& patience) = 0;
+};
+
+// What a query is told besides its data.
+struct QueryContext {
+  uint32_t apply_version = 0;
+  LogTime time;      // of the service's last entry
+  LogTime log_time;  // the service has all its entries up to this time
+  std::optional<TimeOfDay> time_of_day;
+
+  // The result points to `data`.
+  raftcs_query_t query(SessionNum session, const Bytes& data) const {
+    return {.struct_size = sizeof(raftcs_query_t),
+            .apply_version = apply_version,
+            .session = session.value,
+            .cluster_time_ns = time.ns,
+            .data = data.data(),
+            .len = data.size(),
+            .unix_time_ms = time_of_day ? time_of_day->unix_ms(std::max(time, log_time)) : 0};
   }
 };
 

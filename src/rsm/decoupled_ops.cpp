@@ -59,6 +59,7 @@ void Applier::begin_apart(Service& service) {
   if (s_.level >= kLevelFileCount) work.add(RaiseLevel{kLevelFileCount});
   if (s_.level >= kLevelEvictedReplies) work.add(RaiseLevel{kLevelEvictedReplies});
   if (s_.table_quota.budget.push_bytes != 0) work.add(SetMemoryBudget{s_.table_quota.budget});
+  if (s_.gets_time_of_day(service)) work.add(SetTimeOfDay{*s_.time_of_day});
   work.add(all_sessions(service));
 }
 

@@ -234,11 +234,11 @@ Status Applier::session_hook(Service* service, const char* function, Hook hook,
 }
 
 // Decides what the entry does, so where it cannot be said the replica halts, as in a hook.
-Result<bool> Applier::timer_is_due(const Service& service) {
+Result<LogTime> Applier::timer_of(const Service& service) {
   LogTime at;
   std::string what;
   const raftcs_status_t status = service.next_timer(&at, &what);
-  if (status == RAFTCS_OK) return at <= now_;
+  if (status == RAFTCS_OK) return at;
   return failed_ = service.failure("next_timer_ns", index_, status, what);
 }
 
@@ -248,6 +248,7 @@ Status Applier::run_timer(Service* service) {
   timer.apply_version = service->apply_version;
   timer.cluster_time_ns = now_.ns;
   timer.index = index_.value;
+  timer.unix_time_ms = s_.unix_ms(*service, now_);
   const auto run = function_of(*service->type, &raftcs_sm_type_t::timer);
   return hook_call(service, "timer",
                    [&](const raftcs_sink_t* sink) { return run(service->sm, &timer, sink); });

@@ -55,19 +55,6 @@ QueryCall::QueryCall(QueryResult* out) : result(out) {
   sink.next_session = &query_next_session;
 }
 
-// It points to the data.
-raftcs_query_t query_of(const Service& service, SessionNum session, LogTime now,
-                        const Bytes& data) {
-  raftcs_query_t query{};
-  query.struct_size = sizeof query;
-  query.apply_version = service.apply_version;
-  query.session = session.value;
-  query.cluster_time_ns = now.ns;
-  query.data = data.data();
-  query.len = data.size();
-  return query;
-}
-
 Result<std::unique_ptr<store::Store>> outline_of(const store::Store& tables) {
   RCS_ASSIGN(outline, store::Store::create());
   Status status;
@@ -96,6 +83,12 @@ struct Machine::Impl {
   TypeSource& types;
   State state;
   Applier applier;
+  LogTime log_time;
+
+  QueryContext context_of(const Service& service) const {
+    return {service.apply_version, state.time, log_time,
+            state.gets_time_of_day(service) ? state.time_of_day : std::nullopt};
+  }
 };
 
 void ApplyOutput::clear() {
@@ -146,7 +139,7 @@ QueryResult Machine::query(ServiceNum num, SessionNum session, const Bytes& data
     result.status = Status(RAFTCS_ERR_BAD_STATE, "service '" + service->name + "' is decoupled");
     return result;
   }
-  const raftcs_query_t query = query_of(*service, session, impl_->state.time, data);
+  const raftcs_query_t query = impl_->context_of(*service).query(session, data);
   QueryCall call(&result);
   std::string what;
   const raftcs_status_t status = service->call("query", Index(), &what, [&] {
@@ -173,7 +166,7 @@ std::vector<QueryResult> Machine::query_batch(
     std::vector<raftcs_query_t> batch;
     batch.reserve(queries.size());
     for (const auto& [session, data] : queries)
-      batch.push_back(query_of(*service, session, impl_->state.time, data));
+      batch.push_back(impl_->context_of(*service).query(session, data));
     results = (*static_cast<const QueryBatchFn*>(run))(service->sm, batch);
     return RAFTCS_OK;
   });
@@ -189,8 +182,21 @@ QueryBeside Machine::query_beside(ServiceNum num, SessionNum session, const Byte
   about->name = service->name;
   about->type_id = service->type_id;
   return {std::move(beside), std::move(about), data,
-          query_of(*service, session, impl_->state.time, data)};
+          impl_->context_of(*service).query(session, data)};
 }
+
+std::shared_ptr<Readable> Machine::readable(ServiceNum num) const {
+  const auto service = impl_->state.place_of(num);
+  if (service == impl_->state.services.end()) return nullptr;
+  Readable* const found = (*service)->readable();
+  return found == nullptr ? nullptr : std::shared_ptr<Readable>(*service, found);
+}
+
+QueryContext Machine::query_context(ServiceNum num) const {
+  return impl_->context_of(*impl_->state.service(num));
+}
+
+void Machine::set_log_time(LogTime time) { impl_->log_time = std::max(impl_->log_time, time); }
 
 QueryResult QueryBeside::with(const Status& status, QueryResult&& result) const {
   if (status.is_ok()) return std::move(result);
@@ -441,6 +447,7 @@ void Machine::clear() {
   fresh.alone = impl_->state.alone;
   fresh.limits = impl_->state.limits;
   fresh.backlog_store = impl_->state.backlog_store;
+  impl_->log_time = {};
   impl_->state = std::move(fresh);
   impl_->applier.reset();
 }

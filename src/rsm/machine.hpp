@@ -445,6 +445,12 @@ class Machine {
   // A query for another thread, beside further calls, on this state or a later one. Empty: the type
   // has no such queries.
   QueryBeside query_beside(ServiceNum service, SessionNum session, const Bytes& data) const;
+  // For direct reads. The pointer keeps the instance alive. Null: the service offers none.
+  std::shared_ptr<Readable> readable(ServiceNum service) const;
+  QueryContext query_context(ServiceNum service) const;  // requires: the service exists
+  // A decoupled service's machine hears of few entries, but its queries need the time of day of the
+  // latest one. Requires: it has applied all its entries up to that time.
+  void set_log_time(LogTime time);
 
   // What a leader asks before it proposes: an operation that fails is one that no replica gets
   // past. An operation of version 0 gets the lowest of the type here. Makes an instance and drops

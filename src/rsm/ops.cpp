@@ -1,42 +1,7 @@
 // ops.cpp: operations to bytes and back.
 //
 // kind(u8) length(varint) body; a body is read to its last byte or refused, so that two
-// replicas never read the same bytes differently. Kinds are numbers for ever:
-//
-//   1 CreateSession   id[16] proof[16] timeout_ms count (name value)*
-//   2 CloseSession    session
-//   3 Command         session id lowest_pending service payload(rest of the body)
-//   4 Acknowledge     session up_to
-//   5 Touch           count session*
-//   6 Expire          count session*
-//   7 CreateService   name type apply_version [flags retry_code retry_prefix]
-//   8 RaiseVersion    service apply_version [flags retry_code retry_prefix]
-//   9 Tick
-//  10 Presence        count session* count session*
-//  11 TakeOver        session holder
-//  12 RaiseLevel      level
-//  13 DropService     service
-//  14 RenameService   service name
-//  15 CreateService   as 7, of a service apart
-//  16 Answers         service entry part flags(u8: 1 last, 2 refused) count (app_code data)*
-//                     count (session payload)*
-//  17 NamedCommand    keep_ms same[8] owner name session id lowest_pending service payload(rest)
-//  18 CreateService   as 15, with early replies
-//  19 SetReplyMode    service early_replies(u8)
-//  20 ChangeEngine    service apply_version plugin
-//  24 CreateService   as 7, of a table service
-//  25 Transaction     service number writes count (session payload)* session, and unless that is 0:
-//                     id lowest_pending digest[8] result(u8) app_code reply, then, if it has an
-//                     idempotency key: keep_ms same[8] owner name. If 128 is added to the
-//                     result, `after` follows it
-//  26 SetQuota        mode(u8, plus 16 times the share if it is set) fixed_bytes
-//  27 SetMemoryLimit  member bytes
-//  28 CreateService   name type apply_version id head next_session, of an imported table service
-//  29 NoteWriter      session service name
-//  30 SetMemoryBudget key_bytes reply_bytes push_bytes
-//  31 SetKeyRetention service keep_ms
-//  32 Command         after flags(u8: 1 late, 2 keyed), then as 17 if it is keyed, or else as 3
-//  33 ReleaseReplies  count (session lowest_pending)*
+// replicas never read the same bytes differently. README.md lists the kinds of the log.
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -92,6 +57,7 @@ enum class Kind : uint8_t {  // stored: do not renumber
   set_key_retention = 31,
   ordered_command = 32,
   release_replies = 33,
+  set_time_of_day = 34,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -332,6 +298,11 @@ Kind body_of(const SetKeyRetention& op, ByteWriter* out) {
   out->varint(op.keep_ms);
   return Kind::set_key_retention;
 }
+Kind body_of(const SetTimeOfDay& op, ByteWriter* out) {
+  out->u64(static_cast<uint64_t>(op.time.epoch_ms));
+  out->u64(static_cast<uint64_t>(op.time.floor_ms));
+  return Kind::set_time_of_day;
+}
 Kind body_of(const MeetSessions& op, ByteWriter* out) {
   out->u8(op.are_all ? 1 : 0);
   out->varint(op.sessions.size());
@@ -548,6 +519,12 @@ bool decode(Kind kind, Bytes body, Op* op) {
     case Kind::set_key_retention:
       *op = SetKeyRetention{ServiceNum(in.varint()), in.varint()};
       break;
+    case Kind::set_time_of_day: {
+      const TimeOfDay time{static_cast<int64_t>(in.u64()), static_cast<int64_t>(in.u64())};
+      ok = time.is_valid();
+      *op = SetTimeOfDay{time};
+      break;
+    }
     case Kind::create_imported:
       *op = CreateService{.name = in.text(),
                           .type = in.text(),

@@ -23,6 +23,7 @@
 #include "base/uuid.hpp"
 #include "rsm/service_capabilities.hpp"
 #include "rsm/table_quota.hpp"
+#include "rsm/time_of_day.hpp"
 
 namespace raftcs::rsm {
 
@@ -315,6 +316,10 @@ struct SetKeyRetention {
   bool operator==(const SetKeyRetention&) const = default;
 };
 
+struct SetTimeOfDay {  // requires kLevelTimeOfDay
+  TimeOfDay time{};
+};
+
 // Only in the work of a service apart, never in the log.
 struct MeetSessions {
   struct Met {
@@ -343,7 +348,7 @@ using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
                         LeapNumbers, SetReplyMode, ChangeEngine, Transaction, SetQuota,
                         SetMemoryLimit, NoteWriter, SetMemoryBudget, SetKeyRetention,
-                        ReleaseReplies>;
+                        ReleaseReplies, SetTimeOfDay>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

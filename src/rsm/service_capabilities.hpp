@@ -19,7 +19,8 @@ struct ServiceCapabilities {
     kPresence = 4,        // with kOwnSessions: it follows the presence of those sessions
     kEngine = 8,          // its results depend on a library's version (plugin/library.hpp)
     kStatusQuery = 16,
-    kAllFlags = 31
+    kTimeOfDay = 32,  // requires kLevelTimeOfDay
+    kAllFlags = 63
   };
   uint32_t flags = 0;
   int32_t retry_code = 0;  // 0: every reply uses up its idempotency key

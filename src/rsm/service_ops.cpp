@@ -141,6 +141,7 @@ Status Applier::on(const RaiseVersion& op, uint64_t* outcome) {
     service->capabilities = op.capabilities;
     track_writers(*service);
     RCS_TRY(track_callers(*service));
+    RCS_TRY(pass_time_of_day(*service));
   }
   out_->versions_raised.push_back(
       {service->num, service->apply_version, index_, service->capabilities});

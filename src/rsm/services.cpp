@@ -29,6 +29,18 @@ raftcs_status_t value_of(const Service& s, V (*function)(void*), V* value, std::
   });
 }
 
+const void* concurrent_extension(const Service& s, const char* id) {
+  if ((s.type->flags & RAFTCS_SM_CONCURRENT_QUERY) == 0 || s.type->extension == nullptr)
+    return nullptr;
+  const void* found = nullptr;
+  std::string ignored;
+  (void)guarded(&ignored, [&] {
+    found = s.type->extension(s.sm, id);
+    return RAFTCS_OK;
+  });
+  return found;
+}
+
 }  // namespace
 
 Service::~Service() {
@@ -60,14 +72,12 @@ uint64_t Service::digest_kind() const {
 }
 
 std::shared_ptr<Beside> Service::beside() const {
-  if ((type->flags & RAFTCS_SM_CONCURRENT_QUERY) == 0 || type->extension == nullptr) return nullptr;
-  const void* found = nullptr;
-  std::string ignored;
-  (void)guarded(&ignored, [&] {
-    found = type->extension(sm, kBesideExtension);
-    return RAFTCS_OK;
-  });
+  const void* const found = concurrent_extension(*this, kBesideExtension);
   return found == nullptr ? nullptr : *static_cast<const std::shared_ptr<Beside>*>(found);
+}
+
+Readable* Service::readable() const {
+  return static_cast<Readable*>(const_cast<void*>(concurrent_extension(*this, kReadableExtension)));
 }
 
 uint32_t Service::call_timeout_ms() const {
@@ -124,7 +134,8 @@ Status lacks_version(const raftcs_sm_type_t& type, const std::string& name, uint
                                             "', but the plugin on this node offers " +
                                             std::to_string(type.apply_version_min) + " to " +
                                             std::to_string(type.apply_version_max) +
-                                            "; rename a file that offers it over the old one");
+                                            "; rename a file that offers it over the old one, "
+                                            "or correct the program that embeds this node");
 }
 
 Status check_format(const raftcs_sm_type_t& type, const std::string& name, uint32_t format) {

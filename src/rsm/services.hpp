@@ -96,6 +96,7 @@ struct Service {
   raftcs_status_t digest(uint64_t* value, std::string* what) const;
   uint64_t digest_kind() const;
   std::shared_ptr<Beside> beside() const;  // null: queries are calls
+  Readable* readable() const;              // null: it cannot be read directly
   uint32_t call_timeout_ms() const;  // 0: the type asks for none
   // The numbers that it gives go on at `to`. UNSUPPORTED: its type knows nothing of that.
   raftcs_status_t leap(Index from, Index to, std::string* what) const;

@@ -126,12 +126,31 @@ Status Applier::on(const Tick&, uint64_t* outcome) {
         tell(*service, Tick{});
       continue;
     }
-    RCS_ASSIGN(due, timer_is_due(*service));
-    if (!due) continue;
+    RCS_ASSIGN(at, timer_of(*service));
+    if (at > now_) continue;
     RCS_TRY(run_timer(service.get()));
     *outcome = mix(*outcome, service->num.value);
   }
   return Status::ok();
+}
+
+Status Applier::on(const SetTimeOfDay& op, uint64_t*) {
+  if (s_.level < kLevelTimeOfDay) return Status::ok();
+  const int64_t seen_ms = s_.time_of_day ? s_.time_of_day->unix_ms(now_) : 0;
+  s_.time_of_day = {op.time.epoch_ms, std::max(op.time.floor_ms, seen_ms)};
+  for (Service* service : s_.without_tables) RCS_TRY(pass_time_of_day(*service));
+  return Status::ok();
+}
+
+// A timer for a time of day is set in cluster time, so its service must get to set it again.
+Status Applier::pass_time_of_day(Service& service) {
+  if (!s_.gets_time_of_day(service)) return Status::ok();
+  if (service.apart != nullptr) {
+    give(service, SetTimeOfDay{*s_.time_of_day});
+    return Status::ok();
+  }
+  RCS_ASSIGN(at, timer_of(service));
+  return at == LogTime::never() ? Status::ok() : run_timer(&service);
 }
 
 Status Applier::on(const Presence& op, uint64_t* outcome) {

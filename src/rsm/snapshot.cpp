@@ -31,6 +31,7 @@ class StateSnapshot final : public Snapshot {
     head_.service_changes = state.service_changes;
     head_.level = state.level;
     head_.table_quota = state.table_quota;
+    head_.time_of_day = state.time_of_day;
     sessions_.reserve(state.sessions.size());
     for (const Session* s : state.sessions.sorted()) sessions_.push_back(*s);
     if (head_.version() >= 4) names_ = state.names.view();
@@ -404,6 +405,7 @@ Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& re
   state->service_changes = head.service_changes;
   state->level = head.level;
   state->table_quota = head.table_quota;
+  state->time_of_day = head.time_of_day;
   SessionNum before;
   for (uint64_t i = 0; i < head.sessions && in.ok(); ++i) {
     std::unique_ptr<Session> session = decode_session(&in, head);

@@ -174,7 +174,7 @@ void get_logged(ChunkReader* in, const SnapshotHead& head, ServiceNum service, A
   }
 }
 
-constexpr uint8_t kIsQuotaShared = 1, kIsQuotaThird = 2;
+constexpr uint8_t kIsQuotaShared = 1, kIsQuotaThird = 2, kHasTimeOfDay = 4;
 
 void put_quota(const TableQuota& quota, ByteWriter* out) {
   out->u8(static_cast<uint8_t>(quota.setting.mode));
@@ -234,9 +234,13 @@ void encode(const SnapshotHead& head, ByteWriter* out) {
   if (head.version() < 9) return;
   const MemoryBudget& budget = head.table_quota.budget;
   out->u8(static_cast<uint8_t>((head.table_quota.is_shared ? kIsQuotaShared : 0) |
-                               (head.table_quota.share == QuotaShare::third ? kIsQuotaThird : 0)));
+                               (head.table_quota.share == QuotaShare::third ? kIsQuotaThird : 0) |
+                               (head.time_of_day ? kHasTimeOfDay : 0)));
   for (const uint64_t bytes : {budget.key_bytes, budget.reply_bytes, budget.push_bytes})
     out->varint(bytes);
+  if (!head.time_of_day) return;
+  out->u64(static_cast<uint64_t>(head.time_of_day->epoch_ms));
+  out->u64(static_cast<uint64_t>(head.time_of_day->floor_ms));
 }
 
 SnapshotHead decode_head(ChunkReader* in) {
@@ -264,7 +268,11 @@ SnapshotHead decode_head(ChunkReader* in) {
     h.table_quota.is_shared = (flags & kIsQuotaShared) != 0;
     if ((flags & kIsQuotaThird) != 0) h.table_quota.share = QuotaShare::third;
     h.table_quota.budget = {in->varint(), in->varint(), in->varint()};
+    if ((flags & kHasTimeOfDay) != 0)
+      h.time_of_day = {static_cast<int64_t>(in->u64()), static_cast<int64_t>(in->u64())};
   }
+  if (h.time_of_day && (h.level < kLevelTimeOfDay || !h.time_of_day->is_valid()))
+    in->fail("its time of day is invalid");
   if (in->ok() && in->version() >= 3 && (h.level < kLevelServices || h.level > kLevelMax))
     in->fail("its level is invalid");
   if (in->ok() && (h.services > kServicesMax || h.services > h.services_made ||

@@ -106,7 +106,8 @@ struct SnapshotHead {
   uint64_t services_made = 0;
   uint64_t service_changes = 0;
   uint32_t level = 1;
-  TableQuota table_quota{};  // from format 8 on
+  TableQuota table_quota{};                // from format 8 on
+  std::optional<TimeOfDay> time_of_day{};  // from kLevelTimeOfDay on
 
   uint32_t version() const {
     if (level >= kLevelTableUse) return 10;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -36,6 +37,7 @@ struct State {
   uint64_t push_bytes = 0;   // undelivered, to all sessions
   Names names;
   TableQuota table_quota;
+  std::optional<TimeOfDay> time_of_day;  // none until a service needs it
 
   // Not replicated. They keep idle table services from slowing the others, and may name dropped
   // ones.
@@ -44,6 +46,15 @@ struct State {
   std::vector<Service*> without_tables;   // in the order of `services`
 
   BacklogStore* backlog_store = nullptr;  // not replicated; may be null
+
+  // A decoupled service's own machine is only given the time if the service has asked for it.
+  bool gets_time_of_day(const Service& service) const {
+    return time_of_day && (alone || (service.capabilities &&
+                                     service.capabilities->has(ServiceCapabilities::kTimeOfDay)));
+  }
+  int64_t unix_ms(const Service& service, LogTime at) const {
+    return gets_time_of_day(service) ? time_of_day->unix_ms(at) : 0;
+  }
 
   // `more` keys are about to be added before that one.
   bool has_room_for_key(ServiceNum num, uint64_t more = 0) const {

@@ -188,7 +188,7 @@ void RealServer::run_core() {
     }
     if (!finished_ && turn(&inputs)) {
       lock.unlock();
-      board_->interrupt();
+      board_->end_waits();
       lock.lock();
     }
     if (service_threads_) service_threads_->sweep();  // joins threads, so only the core may call it
@@ -201,7 +201,7 @@ void RealServer::run_core() {
 }
 
 Mono RealServer::next_deadline() const {
-  Mono deadline = node_->next_deadline();
+  Mono deadline = std::min(node_->next_deadline(), board_->next());
   if (table_threads_) deadline = std::min(deadline, table_threads_->next_deadline());
   return monitor_ ? std::min(deadline, monitor_->next()) : deadline;
 }
@@ -220,7 +220,7 @@ void RealServer::hand_over(bool lane_is_busy) {
   }
   if (lock) lock.unlock();
   if (wakes_core) sockets_->wake();
-  if (wakes_readers) board_->interrupt();
+  if (wakes_readers) board_->end_waits();
 }
 
 // Requires: turn_mutex_. Returns true if local readers must be woken. That is done without the
@@ -303,7 +303,7 @@ void RealServer::log_peer_error(Mono now) {
 void RealServer::take_outbox(Mono now) {
   Handed box = outbox_.take();
   // After that, so that `status` counts all queries before it.
-  if (const auto news = board_->take_news()) node_->local_news(*news, now);
+  if (const auto news = board_->take_news(now)) node_->local_news(*news, now);
   for (const LogDone& done : box.log) node_->log_done(done, now);
   for (ApplyDone& done : box.apply) node_->apply_done(std::move(done), now);
   for (auto& [service, done] : box.services) {

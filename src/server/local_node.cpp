@@ -1,4 +1,5 @@
 // local_node.cpp: the node's side of queries on callers' threads (query_board.hpp).
+#include "base/mutant.hpp"
 #include "server/node_impl.hpp"
 #include "server/reads/local_view.hpp"
 
@@ -21,6 +22,73 @@ void update_service_view(ServiceNum num, const TableService* hosted, LocalView* 
   service.tables = hosted->applied();
   service.code = hosted->code()->for_callers;
   service.clock_offset_ms = hosted->clock_offset_ms();
+}
+
+raftcs_status_t status_for_reads(const NodeState& node, const ServiceReplica& replica) {
+  if (RCS_MUTANT("DR-04") && replica.phase() == ReplicaPhase::diverged && replica.shared())
+    return RAFTCS_OK;
+  if (const std::optional<ServiceFault> fault = replica.fault()) {
+    const bool is_repairable =
+        fault->code == FaultCode::files_in_transfer || (fault->needs_files() && !node.is_alone());
+    return is_repairable ? RAFTCS_ERR_BUSY : RAFTCS_ERR_PLUGIN_FAILED;
+  }
+  // During a replay, a stale read would go back in time.
+  const bool is_running = replica.phase() == ReplicaPhase::running || RCS_MUTANT("DR-03-replay");
+  return is_running && replica.shared() != nullptr ? RAFTCS_OK : RAFTCS_ERR_BUSY;
+}
+
+void update_engine_view(const NodeState& node, Replicas& replicas, EngineView* engine) {
+  const ServiceReplica* replica = replicas.find(engine->num);
+  engine->status = replica != nullptr ? status_for_reads(node, *replica) : RAFTCS_ERR_BUSY;
+  if (engine->status != RAFTCS_OK) return engine->instance.reset();
+  if (engine->instance != replica->shared()) engine->instance = replica->shared();
+  if (engine->fence == nullptr) engine->fence = replicas.read_fence(engine->num);
+  const Backlog::Item* const waiting = replica->backlog().next();
+  engine->executed = waiting != nullptr ? waiting->entry.index.prev() : node.applied;
+  if (waiting == nullptr) engine->log_time = node.applied_time;
+  engine->logged = replica->logged_replies();
+}
+
+void list_engines(const NodeState& node, EnginesView* view) {
+  view->services_revision = node.services_revision;
+  auto before = std::exchange(view->engines, {});
+  view->other_services.clear();
+  for (const auto& [name, info] : node.services) {
+    const auto known = before.find(name);
+    if (!info.apart || !node.environment.readable_types.contains(info.type))
+      view->other_services.insert(name);
+    else if (known != before.end() && known->second.num == info.num)
+      view->engines.insert(before.extract(known));
+    else
+      view->engines.emplace(name, EngineView{info.num, info.type});
+  }
+}
+
+raftcs_status_t status_for_reads(const NodeState& node) {
+  if (node.finished) return RAFTCS_ERR_CLOSED;
+  if (node.has(Trouble::failed)) return RAFTCS_ERR_IO;
+  if (node.has(Trouble::quarantined) || !node.standstill().is_ok()) return RAFTCS_ERR_PLUGIN_FAILED;
+  return node.is_restoring() ? RAFTCS_ERR_BUSY : RAFTCS_OK;
+}
+
+// A follower cannot tell whether a new cluster is still going to create its first services.
+bool knows_services(const NodeState& node) {
+  if (node.serving()) return node.first_services.empty() && node.initial_decoupled.empty();
+  return node.view.leader && !node.leads() && node.applied >= node.raft.commit_index() &&
+         (node.services_made != 0 || !node.options.auto_services);
+}
+
+void update_engines(const NodeState& node, const Freshness& freshness, Replicas& replicas,
+                    EnginesView* view) {
+  if (view->services_revision != node.services_revision) list_engines(node, view);
+  for (auto& [name, engine] : view->engines) update_engine_view(node, replicas, &engine);
+  view->status = status_for_reads(node);
+  view->knows_services = knows_services(node);
+  view->applied = node.applied;
+  view->committed = node.raft.commit_index();
+  view->lease_until = node.serving() ? node.raft.lease().renew_at : Mono();
+  view->fresh_as_of = freshness.as_of();
+  view->fresh = freshness.index();
 }
 
 }  // namespace
@@ -46,6 +114,14 @@ void Node::local_news(const LocalNews& news, Mono now) {
   node.counters.lease_reads += news.lease_reads;
   for (const LocalNews::Failure& failure : news.failures)
     impl_->services_.table_services.log_failure(failure.service, failure.reason);
+  for (const ServiceNum service : news.failed_reads) {
+    std::vector<QueryDone> failed(1);
+    failed[0].item.service = service;
+    failed[0].result.status = {RAFTCS_ERR_PLUGIN_FAILED, "a direct read has failed"};
+    impl_->directory_checks_.queried(failed, now);
+  }
+  for (const ServiceNum service : news.orphaned_reads)
+    impl_->services_.replicas.instance_released(service);
   if (news.ticket != 0) impl_->reads_.rounds.want_read_index(news.ticket, news.wants_time, now);
 }
 
@@ -72,6 +148,9 @@ void Node::update_view(LocalView* view) const {
   }
   view->granted = reads.tickets.granted();
   view->refused = reads.tickets.refused();
+  view->granted_index = reads.tickets.granted_index();
+  if (!node.environment.readable_types.empty())
+    update_engines(node, reads.freshness, impl_->services_.replicas, &view->direct);
   if (view->services.empty()) return;
   view->access = node.access.list();
   view->cluster_level = node.cluster_level;

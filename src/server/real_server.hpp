@@ -39,14 +39,25 @@
 
 namespace raftcs::server {
 
+// What the instances of state machines refer to. A direct read may keep it after the server's end.
+struct InstanceHost {
+  InstanceHost(Options given, Observer* observer)
+      : options(std::move(given)),
+        plugins(options, *fs, [observer](int level, const std::string& text) {
+          if (observer != nullptr) observer->log(level, text);
+        }) {}
+
+  Options options;
+  // All threads of the node inherit this sink from start().
+  const std::shared_ptr<CheckSink> checks = std::make_shared<CheckSink>();
+  const std::unique_ptr<sys::FileSystem> fs = sys::gate_writes(sys::posix_file_system(), checks);
+  Plugins plugins;
+};
+
 class RealServer final : public Server {
  public:
   RealServer(const Options& options, Observer* observer)
-      : options_(options),
-        observer_(observer),
-        fs_(sys::gate_writes(sys::posix_file_system(), checks_)),
-        plugins_(options_, *fs_, [this](int level, const std::string& text) { log(level, text); }) {
-  }
+      : host_(std::make_shared<InstanceHost>(options, observer)), observer_(observer) {}
 
   ~RealServer() override {
     begin_stop();
@@ -66,6 +77,7 @@ class RealServer final : public Server {
     return info_;
   }
   std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
+  std::shared_ptr<LocalQueries> direct_reads() const override;
   Status reload() override {
     const Result<Security> security = read_keys();
     outbox_.post([&](Handed& o) {
@@ -113,13 +125,13 @@ class RealServer final : public Server {
   void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 
-  Options options_;
+  const std::shared_ptr<InstanceHost> host_;
+  Options& options_ = host_->options;
+  const std::shared_ptr<CheckSink>& checks_ = host_->checks;
+  const std::unique_ptr<sys::FileSystem>& fs_ = host_->fs;
+  Plugins& plugins_ = host_->plugins;
   Security security_;  // as loaded at startup
   Observer* observer_;
-  // All threads of the node inherit this sink from start().
-  const std::shared_ptr<CheckSink> checks_ = std::make_shared<CheckSink>();
-  std::unique_ptr<sys::FileSystem> fs_;
-  Plugins plugins_;
   std::unique_ptr<NewPlugins> new_plugins_;  // null without a plugins directory
   std::unique_ptr<Monitor> monitor_;         // null if monitoring is disabled
   std::unique_ptr<net::ServerSockets> sockets_;
@@ -127,6 +139,7 @@ class RealServer final : public Server {
   std::unique_ptr<storage::DataDir> dir_;
   std::unique_ptr<Node> node_;
   std::shared_ptr<QueryBoard> board_;
+  bool has_readable_types_ = false;
   bool runs_services_ = true;  // false on a witness, which has only the log worker
   std::unique_ptr<LogLane> log_lane_;
   std::unique_ptr<ApplyWatch> apply_watch_;

@@ -32,6 +32,14 @@ Listening listening(const net::Listener& socket, const std::string& asked,
   return {setting, "", net::endpoint_of(net::split_endpoint(asked).host, port), socket.told()};
 }
 
+std::set<std::string> readable_types(const std::vector<plugin::EmbeddedType>& types) {
+  constexpr uint32_t kFlags = RAFTCS_SM_OWN_DIRECTORY | RAFTCS_SM_CONCURRENT_QUERY;
+  std::set<std::string> ids;
+  for (const plugin::EmbeddedType& each : types)
+    if (each.program.empty() && (each.type->flags & kFlags) == kFlags) ids.insert(each.type->id);
+  return ids;
+}
+
 }  // namespace
 
 Status RealServer::start_monitor() {
@@ -174,6 +182,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.is_secured = is_secured;
+  if (runs_services_) environment.readable_types = readable_types(types);
+  has_readable_types_ = !environment.readable_types.empty();
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
   environment.wall_offset_ns = sys::wall_offset_ns;
@@ -215,6 +225,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
 // the server would wait for it, and without a way to leave it half done.
 void RealServer::open_board() {
   const auto run_iteration = [this]() noexcept {
+    if (sys::in_callback) return sockets_->wake();  // it may be inside an iteration
     const sys::BlockedSignals blocked;
     hand_over(false);
   };
@@ -223,6 +234,12 @@ void RealServer::open_board() {
     return node_->session_of(id);
   };
   board_ = std::make_shared<QueryBoard>(options_, QueryBoard::Host{run_iteration, session_of});
+}
+
+std::shared_ptr<LocalQueries> RealServer::direct_reads() const {
+  if (!has_readable_types_) return nullptr;
+  return {std::make_shared<std::pair<decltype(host_), decltype(board_)>>(host_, board_),
+          board_.get()};
 }
 
 Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* image) {

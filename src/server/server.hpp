@@ -47,6 +47,9 @@ class Server {
   virtual void join() = 0;
   virtual Info info() const = 0;
   virtual std::shared_ptr<LocalQueries> local_queries() const = 0;
+  // The same, for LocalQueries::read. Hold it during the call, and the observer even longer: a read
+  // keeps its instance alive. Null if the program has registered no type that can be read.
+  virtual std::shared_ptr<LocalQueries> direct_reads() const = 0;
   // Reads keys and the allow-list again. Not OK: those before stay in force.
   virtual Status reload() = 0;
   virtual void admin(const std::string& verb, const std::string& args_json,

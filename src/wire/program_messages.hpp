@@ -130,6 +130,12 @@ struct ProgramRestore {
   }
 };
 
+// The last field of a call, which is written only for types with RAFTCS_SM_TIME_OF_DAY.
+template <class V, class Io>
+void unix_time_field(V& v, Io& io) {
+  if (!std::is_const_v<V> || v.unix_time_ms != 0) io.number("unix_time_ms", v.unix_time_ms);
+}
+
 struct ProgramCommand {
   uint64_t index = 0, session = 0;
   std::string_view data;
@@ -146,11 +152,13 @@ struct ProgramApply {
   uint32_t apply_version = 1;
   int64_t time_ns = 0;
   std::vector<ProgramCommand> commands;
+  int64_t unix_time_ms = 0;
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
     io.number("time_ns", v.time_ns);
     io.list("commands", v.commands);
+    unix_time_field(v, io);
   }
 };
 
@@ -166,6 +174,7 @@ struct ProgramQuery {
   uint64_t session = 0;
   std::string_view data;
   uint64_t timeout_ms = 0;  // on a query channel: the node stops waiting after this time
+  int64_t unix_time_ms = 0;
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
@@ -173,6 +182,7 @@ struct ProgramQuery {
     io.number("session", v.session);
     io.data("data", v.data);
     io.number("timeout_ms", v.timeout_ms);
+    unix_time_field(v, io);
   }
 };
 
@@ -222,11 +232,13 @@ struct ProgramTimer {
   uint32_t apply_version = 1;
   int64_t time_ns = 0;
   uint64_t index = 0;
+  int64_t unix_time_ms = 0;
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
     io.number("time_ns", v.time_ns);
     io.number("index", v.index);
+    unix_time_field(v, io);
   }
 };
 

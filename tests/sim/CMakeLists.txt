@@ -12,7 +12,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     chain_export.cpp chain_jobs.cpp index_oracle.cpp sim_watches.cpp sim_feed.cpp
     session_model_tables.cpp chain_service.cpp table_oracle.cpp sim_tables.cpp sim_table_workers.cpp
     sim_table_pressure.cpp sim_deployments.cpp session_model_cache.cpp sim_access.cpp
-    sim_shared_client.cpp sim_time.cpp sim_leases.cpp sim_priorities.cpp)
+    sim_shared_client.cpp sim_time.cpp sim_leases.cpp sim_priorities.cpp sim_reads.cpp)
   set_source_files_properties(
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)  # as for that tool
@@ -51,9 +51,9 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_engines COMMAND raftcs-sim --from 51000000 --seeds 120)
   add_test(NAME sim_priorities COMMAND raftcs-sim --from 52000000 --seeds 40)
   add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 200)
+  add_test(NAME sim_reads COMMAND raftcs-sim --from 54000000 --seeds 100)
   set_tests_properties(sim_seeds sim_regress sim_replicas sim_engines sim_priorities sim_leases
-    PROPERTIES
-    ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
+    sim_reads PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST starts the longest test first, so that both cores finish at about the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)
 endif()

@@ -12,6 +12,7 @@
 #include "base/time.hpp"
 #include "checkpoints/home.hpp"
 #include "plugin/files_type.hpp"
+#include "sim/ledger_bytes.hpp"
 #include "sim/spare_machine.hpp"
 
 namespace raftcs::sim {
@@ -26,6 +27,8 @@ struct EngineState {  // the beginning of `tail`
   uint64_t flushed = 0;  // the commands that are in segments
   int64_t alarm_ns = INT64_MAX;
   uint64_t rung = 0;
+  uint64_t last_entry = 0;
+  int64_t unix_ms = 0;  // of the last command or timer
   uint64_t checksum = 0;
 };
 
@@ -81,15 +84,21 @@ class SmallEngine {
     check_directory();
     if (spares_fail_) return RAFTCS_ERR_PLUGIN_FAILED;
     for (uint32_t i = 0; i < batch.count; ++i) {
+      const auto* command = reinterpret_cast<const raftcs_command_t*>(
+          reinterpret_cast<const char*>(batch.commands) + size_t{i} * batch.entry_stride);
+      now_.state.last_entry = command->index;
+      pass_time(engine_record_.last_unix_ms = batch.unix_time_ms);
+      if (const auto decoded = decode_command(command->data, command->len))
+        engine_record_.unix_ms[{decoded->op.who, decoded->op.what}] = batch.unix_time_ms;
       if (const raftcs_status_t status = code_of(append(batch.cluster_time_ns))) return status;
+      if (engine_record_.during_command) engine_record_.during_command();
       if (const auto status = process_.failure_point("a replica failed in a command"))
         return status;
-      const std::string reply = spare_reply(name_, now_.state.commands);
+      const bool is_wrong = engine_record_.lies && engine_record_.lies();
+      const std::string reply = spare_reply(name_, is_wrong ? 0 : now_.state.commands);
       if (const auto status = sink->reply(sink, i, 0, reply.data(), reply.size());
           status != RAFTCS_OK && status != RAFTCS_ERR_TOO_LARGE)
         return status;
-      const auto* command = reinterpret_cast<const raftcs_command_t*>(
-          reinterpret_cast<const char*>(batch.commands) + size_t{i} * batch.entry_stride);
       const std::string push = std::string(kEnginePush) + reply;
       if (now_.state.commands % kCommandsPerPush == 0)  // a full window may refuse it
         sink->push(sink, command->session, push.data(), push.size());
@@ -112,8 +121,19 @@ class SmallEngine {
   }
 
   int64_t next_timer_ns() const { return now_.state.alarm_ns; }
-  raftcs_status_t ring(int64_t time_ns) {
-    if (time_ns < now_.state.alarm_ns) violate("a timer ran early or twice");
+  EngineReading read(const raftcs_query_t& query) const {
+    check_directory();
+    if (query.unix_time_ms < now_.state.unix_ms) violate("a read's time of day went back");
+    return {now_.state.commands, Index(now_.state.last_entry), query.unix_time_ms};
+  }
+  raftcs_status_t ring(const raftcs_timer_t& timer) {
+    const bool is_early = timer.cluster_time_ns < now_.state.alarm_ns;
+    if (is_early && timer.unix_time_ms != 0 && now_.state.alarm_ns != INT64_MAX) {
+      engine_record_.events.push_back("an engine's timer ran for a new time of day");
+      return RAFTCS_OK;
+    }
+    if (is_early) violate("a timer ran early or twice");
+    pass_time(timer.unix_time_ms);
     engine_record_.events.push_back("an engine's timer ran");
     now_.state.alarm_ns = INT64_MAX;
     ++now_.state.rung;
@@ -152,6 +172,9 @@ class SmallEngine {
 
  private:
   void violate(const std::string& what) const { engine_record_.violation = path_ + ": " + what; }
+  void pass_time(int64_t unix_ms) {
+    if (unix_ms < std::exchange(now_.state.unix_ms, unix_ms)) violate("the time of day went back");
+  }
   void check_directory() const {
     if (fs_.info(path_).status().code() == RAFTCS_ERR_NOT_FOUND)
       violate("it was deleted while its instance lived");
@@ -338,7 +361,7 @@ raftcs_sm_type_t make_engine_type(const char* id, uint32_t flags) {
   t.digest = [](void* sm) { return engine_at(sm).digest(); };
   t.next_timer_ns = [](void* sm) { return engine_at(sm).next_timer_ns(); };
   t.timer = [](void* sm, const raftcs_timer_t* timer, const raftcs_sink_t*) {
-    return engine_at(sm).ring(timer->cluster_time_ns);
+    return engine_at(sm).ring(*timer);
   };
   t.extension = engine_extension;
   if ((flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) == 0) return t;
@@ -348,6 +371,10 @@ raftcs_sm_type_t make_engine_type(const char* id, uint32_t flags) {
 }
 
 }  // namespace
+
+EngineReading read_engine(void* sm, const raftcs_query_t& query) {
+  return engine_at(sm).read(query);
+}
 
 const raftcs_sm_type_t* engine_type(const std::string& id) {
   static const raftcs_sm_type_t types[] = {

@@ -11,11 +11,15 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <iterator>
+#include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/strong_id.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs::sim {
@@ -34,12 +38,23 @@ constexpr std::string_view kEnginePush = "engine ";
 constexpr uint64_t kCommandsPerPush = 5;
 const raftcs_sm_type_t* engine_type(const std::string& id);  // with the host's wrapper
 
+struct EngineReading {
+  uint64_t commands = 0;
+  Index last_entry{};  // of those
+  int64_t unix_ms = 0;
+};
+EngineReading read_engine(void* sm, const raftcs_query_t& query);
+
 // What the instances of all nodes have observed. The owner of the nodes takes it from here.
 struct EngineRecord {
   uint64_t instances = 0;              // seeds the next one's random choices
   std::vector<std::string> created{};  // the directories of new instances
   std::vector<const char*> events{};
-  std::string violation{};  // of a promise of the host
+  std::string violation{};                                     // of a promise of the host
+  std::map<std::pair<uint32_t, uint64_t>, int64_t> unix_ms{};  // by operation
+  std::function<void()> during_command{};                      // may be empty
+  std::function<bool()> lies{};  // whether a reply is wrong; may be empty
+  int64_t last_unix_ms = 0;      // of any command
 };
 inline EngineRecord engine_record_;
 

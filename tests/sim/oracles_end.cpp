@@ -60,6 +60,7 @@ void Cluster::final_checks() {
   check_order(*ledger);
   check_bounds();
   check_spares();
+  direct_reads_.check_history();
   tables_.check_end();
   if (plugin_ != nullptr) return check_plugin_end();
   check_replay();

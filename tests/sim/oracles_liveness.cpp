@@ -357,6 +357,7 @@ double Cluster::touches_per_second(const SimNode& leader) {
       leader.apply_lane->machine().names().used_percent >= rsm::kKeysScarcePercent;
   double most = logs_time ? 0.3 : 0;
   if (tables_.has_paused_timers()) most = 1.1;  // every second while a timer is set
+  if (p_.time_of_day) most = 1.1;               // or a service reads the time of day
   for (const rsm::SessionInfo& s : leader.apply_lane->machine().sessions())
     most = std::max(most, 8e3 / static_cast<double>(s.timeout_ms));
   return std::min(most, 20.0);

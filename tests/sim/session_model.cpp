@@ -239,6 +239,13 @@ std::vector<ServiceNum> SessionModel::services_apart() const {
   return numbers;
 }
 
+uint64_t SessionModel::commands_through(ServiceNum service, Index index) const {
+  uint64_t commands = 0;
+  for (const auto& [entry, count] : services_.at(service.value - 1).commands_at)
+    commands += entry <= index ? count : 0;
+  return commands;
+}
+
 std::vector<std::string> SessionModel::spares() const {
   std::vector<std::string> names;
   for (const Service& s : services_)
@@ -440,6 +447,7 @@ void SessionModel::give_to_spare(Service& spare, const rsm::Command& op, rsm::Re
     spare.open.push_back({index_, now_, {}, {}});
   spare.open.back().replies.push_back(std::move(answer));
   spare.open.back().names.push_back(spare.name);
+  ++spare.commands_at[index_];
   if (const auto command = decode_command(op.payload.data(), op.payload.size())) {
     given_[{command->op.who, command->op.what}] = {op.service, index_, op.session, op.id};
     order_.emplace_back(op.session, command->op);
@@ -459,6 +467,7 @@ void SessionModel::refuse(Service& spare) {
   spare.open.pop_front();
   spare.answered = refused.entry;
   spare.refused.insert(refused.entry);
+  spare.commands_at.erase(refused.entry);
   for (rsm::Reply reply : refused.replies) {
     reply.kind = rsm::ReplyKind::unknown_service;
     reply.data = Bytes();

@@ -70,6 +70,7 @@ class SessionModel {
   // The names of the services beside the ledger (spare_machine.hpp).
   std::vector<std::string> spares() const;
   std::vector<ServiceNum> services_apart() const;
+  uint64_t commands_through(ServiceNum service, Index index) const;  // without skipped ones
   bool ran_on_spare(const LedgerOp& op) const { return spare_ops_.contains({op.who, op.what}); }
   bool was_given_to_spare(const LedgerOp& op) const { return given_.contains({op.who, op.what}); }
   // What a spare apart says to a command, by the log so far; none: it is refused.
@@ -134,6 +135,7 @@ class SessionModel {
   void on(const rsm::TakeOver& op);
   void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
   void on(const rsm::SetMemoryLimit&) {}
+  void on(const rsm::SetTimeOfDay&) {}
   void on(const rsm::ReleaseReplies& op);
   bool is_too_early(const rsm::Command& op);
   static void raise_floor(Session& s, RequestId lowest);
@@ -191,6 +193,7 @@ class SessionModel {
     Index answered;
     bool stands = false;
     std::set<Index> refused;
+    std::map<Index, uint64_t> commands_at;  // of the other entries
     std::map<std::pair<SessionNum, RequestId>, std::string> said;
   };
   struct Given {  // a command, to a spare apart

@@ -119,6 +119,7 @@ void Cluster::start(SimNode& n) {
       return sys::MemoryUsage{.used_bytes = (is_short ? 472u : 428u) << 20,
                               .limit_bytes = 512 << 20};
     };
+  if (p_.direct_reads) direct_reads_.describe(&environment);
   n.begin_node(std::move(*image), std::move(environment), n.clock.local(now_));
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);
@@ -191,6 +192,7 @@ void Cluster::come_back(SimNode& n) {
 
 void Cluster::stop_process(SimNode& n) {
   tables_.process_ended(n);
+  direct_reads_.process_ended(n);
   n.end();
   check_engines(n);
   n.up = false;
@@ -220,7 +222,9 @@ void Cluster::drive(SimNode& n) {
   const CheckScope scope(n.checks.get());
   Mono local = n.clock.local(now_);
   n.node->read_clock(n.clock.with_suspends(now_));
+  if (p_.direct_reads) direct_reads_.begin_iteration(n);
   server::NodeEffects e = n.node->take_effects(local);
+  if (p_.direct_reads) direct_reads_.publish(n);
   note_lease(n);
   n.take_jobs(&e);
   if (p_.churn && faulty_) leave_alone_with_a_change(n);
@@ -300,6 +304,7 @@ Report Cluster::run() {
   if (p_.tables > 0 && p_.indexes) tables_.watches().step();
   if (p_.tables > 0 && p_.feed) tables_.feed().step();
   if (p_.priorities) priorities_.change_priorities();
+  if (p_.direct_reads) direct_reads_.read_repeatedly();
   schedule_faults();
   heal_at_ = now_ + p_.fault_phase_ns;
   bool done = false;
@@ -324,6 +329,7 @@ Report Cluster::run() {
   if (report_.ok && !done) fail("the simulation ran dry");
   tables_.end_workload();
   if (report_.ok && p_.engines && !all_is_lost_) settle_engines();
+  if (report_.ok && p_.direct_reads && !all_is_lost_) direct_reads_.check_progress();
   const bool is_settled = report_.ok && (!p_.priorities || (!all_is_lost_ && priorities_.check()));
   if (is_settled && report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas)
     stay_calm();

@@ -133,6 +133,8 @@ struct Profile {
   bool corrupt_files = false;   // state files of a minority
   bool scrubbing = false;
   bool engines = false;  // most of them, and of `services`, have their own directory
+  bool direct_reads = false;  // of engines (sim_reads.cpp)
+  bool time_of_day = false;   // with those; excludes all faults of clocks, and leases
   uint64_t link_bytes_per_second = 0;  // between the last node and each other one; 0: no limit
   // Who should lead (sim_priorities.cpp).
   bool priorities = false;    // they change, and the best member must lead in the end
@@ -163,6 +165,7 @@ constexpr uint64_t kFirstReplicaSeed = 50'000'000;  // a million seeds with Prof
 constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Profile::engines
 constexpr uint64_t kFirstPrioritySeed = 52'000'000;  // a million seeds with Profile::priorities
 constexpr uint64_t kFirstLeaseSeed = 53'000'000;    // a million seeds with Profile::leases
+constexpr uint64_t kFirstReadSeed = 54'000'000;     // a million seeds with Profile::direct_reads
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

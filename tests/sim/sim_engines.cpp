@@ -38,6 +38,7 @@ std::string leftover_in(SimDisk& disk, const std::string& root, size_t instances
 }  // namespace
 
 std::string Cluster::engine_for(uint64_t number) const {
+  if (p_.direct_reads) return kEngineTypes[2 + (p_.seed / 8 + number) % 2];
   return kEngineTypes[(p_.seed / 8 + number) % std::size(kEngineTypes)];
 }
 

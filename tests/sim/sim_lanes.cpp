@@ -229,7 +229,10 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
       if (const auto* files = std::get_if<server::ApplyFiles>(&job); files && files->begins)
         n.unused_fetches.emplace(service, files->at);
     spares_fail_ = faulty_ && now_ < apart.fails_until;
+    if (p_.direct_reads)
+      engine_record_.during_command = [&] { direct_reads_.read_during_command(n, service); };
     with_replica_fault(0.03, [&] { apart.lane->run(&apart.jobs, done.get()); });
+    engine_record_.during_command = nullptr;
     spares_fail_ = false;
     check_engines(n);
     if (p_.engines && n.disk.powered_off()) return crash(n, true);

@@ -234,15 +234,33 @@ constexpr const char* kSometimesWithLeases[] = {
     "the holder of a lease was suspended",
 };
 
+// Likewise, if all of them have direct reads.
+constexpr const char* kSometimesWithReads[] = {
+    "a barrier ended elsewhere",
+    "a barrier ended on a leader",
+    "a barrier timed out",
+    "a command's time of day was checked",
+    "a direct read found its instance closed",
+    "a direct read saw the time of day",
+    "a direct read waited for a command",
+    "a direct read was not current",
+    "a direct read was under a lease",
+    "a direct read was within an age",
+    "an engine's timer ran for a new time of day",
+    "commands of a service apart were refused",
+    "the result of a direct read was discarded",
+};
+
 struct Sum {
   Report total;
-  uint64_t seeds = 0, engine_seeds = 0, lease_seeds = 0;
+  uint64_t seeds = 0, engine_seeds = 0, lease_seeds = 0, read_seeds = 0;
   std::map<uint32_t, uint64_t> sizes;  // nodes at the beginning -> seeds
   uint64_t late = 0, last = 0;         // seeds: the slowest to have a leader, to end
   void add(const Profile& p, const Report& r) {
     ++seeds;
     engine_seeds += p.engines ? 1 : 0;
     lease_seeds += p.leases ? 1 : 0;
+    read_seeds += p.direct_reads ? 1 : 0;
     ++sizes[p.nodes];
     total.events += r.events;
     total.ops_applied += r.ops_applied;
@@ -315,6 +333,7 @@ struct Sum {
     return all;
   }
   bool enough() const {
+    if (seeds >= 40 && read_seeds == seeds) return has_met(kSometimesWithReads);
     if (seeds >= 40 && engine_seeds == seeds) return has_met(kSometimesWithEngines);
     if (seeds >= 40 && lease_seeds == seeds) return has_met(kSometimesWithLeases);
     if (seeds < 50) return true;  // a replay or a look, no campaign
@@ -469,7 +488,7 @@ int main(int argc, char** argv) {
     if (plugin != nullptr) profile.hostile = false;
     // Nor is what the ledger does.
     if (plugin != nullptr) profile.plugin_faults = profile.upgrades = profile.services = false;
-    if (plugin != nullptr) profile.engines = false;
+    if (plugin != nullptr) profile.engines = profile.direct_reads = false;
     if (plugin != nullptr) profile.tables = 0;
     // What the plugin is compared with has the usual limits.
     if (plugin != nullptr) profile.reply_bytes = profile.push_bytes = 0;

@@ -117,6 +117,8 @@ constexpr Field kFields[] = {
     {"corrupt_files", &Profile::corrupt_files},
     {"scrubbing", &Profile::scrubbing},
     {"engines", &Profile::engines},
+    {"direct_reads", &Profile::direct_reads},
+    {"time_of_day", &Profile::time_of_day},
     {"link_bytes_per_second", &Profile::link_bytes_per_second},
     {"priorities", &Profile::priorities},
     {"slow_starts", &Profile::slow_starts},
@@ -551,12 +553,22 @@ Profile engine_profile(uint64_t seed) {
   return p;
 }
 
+Profile read_profile(uint64_t seed) {
+  Profile p = engine_profile(seed);
+  p.direct_reads = true;
+  p.leases = seed % 3 == 0;
+  p.time_of_day = seed % 3 == 1;
+  if (p.leases || p.time_of_day) p.clock_jumps = p.skewed_clocks = false;
+  return p;
+}
+
 }  // namespace
 
 Profile profile_of(uint64_t seed) {
   constexpr uint64_t kRange = 1'000'000;
   if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + kRange) return replica_profile(seed);
   if (seed >= kFirstEngineSeed && seed < kFirstEngineSeed + kRange) return engine_profile(seed);
+  if (seed >= kFirstReadSeed && seed < kFirstReadSeed + kRange) return read_profile(seed);
   Profile p = swarm_profile(seed);
   if (seed >= kFirstLeaseSeed && seed < kFirstLeaseSeed + kRange) {
     p.leases = true;

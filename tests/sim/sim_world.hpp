@@ -17,6 +17,7 @@
 #include "sim/session_model.hpp"
 #include "sim/sim_node.hpp"
 #include "sim/sim_priorities.hpp"
+#include "sim/sim_reads.hpp"
 #include "sim/sim_tables.hpp"
 #include "wire/client_messages.hpp"
 
@@ -156,6 +157,7 @@ class Cluster {
  protected:
   friend class SimTables;
   friend class SimPriorities;
+  friend class SimReads;
   friend class SimWatches;
   friend class SimFeed;
   friend class TablePressure;
@@ -637,6 +639,7 @@ class Cluster {
   std::set<Uuid> resumed_in_part_;  // sessions whose process has left out a command of its token
   SimTables tables_{*this};
   SimPriorities priorities_{*this};
+  SimReads direct_reads_{*this};
 };
 
 }  // namespace raftcs::sim

@@ -122,6 +122,7 @@ void NodeHarness::start(uint64_t id) {
   m.apply_lane->set_memory_meter(
       [measure = environment.resident_usage] { return server::FreeMemory{.resident = measure()}; });
   environment.calls = calls;
+  if (adjust_environment) adjust_environment(environment);
   m.begin_node(std::move(*image), std::move(environment), now_);
   m.node->set_invariant_checks(true);
   m.log_retry_at = now_;

@@ -106,6 +106,7 @@ class NodeHarness {
   bool declares_libraries = false;            // new services record that they use such a library
   std::map<uint64_t, uint64_t> memory_limits;  // by node, in bytes; without one it is unknown
   std::map<uint64_t, sys::MemoryUsage> memory_usages;  // by node; without one it is unknown
+  std::function<void(server::NodeEnvironment&)> adjust_environment;  // of nodes that start
   // If set, decides whether a frame between nodes is lost.
   std::function<bool(uint64_t from, std::string_view frame)> loses;
   // If set, runs when lanes have reported and the iteration is not over, as input can arrive.

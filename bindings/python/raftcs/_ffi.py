@@ -178,6 +178,7 @@ class CallOptions(Structure):
         ("min_index", c_uint64),
         ("declaration", c_char_p),
         ("user", c_char_p),
+        ("type", c_char_p),
     ]
 
 
@@ -279,6 +280,8 @@ class KvStep(Structure):
 
 
 WakeupFn = CFUNCTYPE(None, c_uint64)
+
+ReadFn = CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p)
 
 LineFn = CFUNCTYPE(None, c_uint64, c_void_p, c_size_t)
 
@@ -435,6 +438,10 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p,)),
     "raftcs_server_admin_wait":
         (c_int32, (c_void_p, c_char_p, c_char_p, POINTER(c_void_p),)),
+    "raftcs_server_read":
+        (c_int32, (c_void_p, c_char_p, POINTER(CallOptions), ReadFn, c_void_p,)),
+    "raftcs_server_read_barrier":
+        (c_int32, (c_void_p, c_char_p, c_uint64, POINTER(CallOptions),)),
     "raftcs_server_join":
         (c_int32, (c_void_p, c_uint32, c_int64, POINTER(c_void_p),)),
     "raftcs_test_cluster_create":
@@ -583,6 +590,8 @@ class Api:
     raftcs_server_configure_client: Callable[..., int]
     raftcs_server_watch_leadership: Callable[..., int]
     raftcs_server_admin_wait: Callable[..., int]
+    raftcs_server_read: Callable[..., int]
+    raftcs_server_read_barrier: Callable[..., int]
     raftcs_server_join: Callable[..., int]
     raftcs_test_cluster_create: Callable[..., int]
     raftcs_test_cluster_configure: Callable[..., int]

@@ -58,6 +58,7 @@ impl Operation {
             min_index: self.min_index,
             declaration: self.declaration.map_or_else(null, CStr::as_ptr),
             user: null(),
+            r#type: null(),
         }
     }
 }

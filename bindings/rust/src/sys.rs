@@ -96,6 +96,8 @@ pub const KV_LOCK_NO_WAIT: i32 = 2;
 
 pub type WakeupFn = unsafe extern "C" fn(u64);
 
+pub type ReadFn = unsafe extern "C" fn(*mut c_void, *const c_void, *mut c_void);
+
 pub type LineFn = unsafe extern "C" fn(u64, *const c_char, usize);
 
 pub type ReplayFn = unsafe extern "C" fn(u64, *const ReplayStep);
@@ -152,6 +154,7 @@ pub struct CallOptions {
     pub min_index: u64,
     pub declaration: *const c_char,
     pub user: *const c_char,
+    pub r#type: *const c_char,
 }
 
 #[repr(C)]
@@ -429,6 +432,19 @@ extern "C" {
         _: *const c_char,
         _: *const c_char,
         _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_read(
+        _: *mut c_void,
+        _: *const c_char,
+        _: *const CallOptions,
+        _: Option<ReadFn>,
+        _: *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_read_barrier(
+        _: *mut c_void,
+        _: *const c_char,
+        _: u64,
+        _: *const CallOptions,
     ) -> i32;
     pub fn raftcs_server_join(_: *mut c_void, _: u32, _: i64, _: *mut *mut c_void) -> i32;
     pub fn raftcs_test_cluster_create(_: u32, _: *mut *mut c_void, _: *mut *mut c_void) -> i32;

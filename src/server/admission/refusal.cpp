@@ -47,6 +47,8 @@ RefusalInfo describe_refusal(Refusal refusal) {
       return busy("a service that the session uses is catching up with earlier commands");
     case Refusal::paused:
       return busy("commands are paused while a member writes its checkpoints");
+    case Refusal::unknown_time:
+      return busy("the new leader is comparing its time of day with that of the other members");
     case Refusal::throttled:
       return busy("the leader slows down commands until a lagging member has applied them");
     case Refusal::behind_refused:

@@ -25,6 +25,7 @@ enum class Refusal : uint8_t {
   node_halted,
   catching_up,
   paused,
+  unknown_time,
   throttled,
   behind_refused,
   no_space,

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,7 @@ struct NodeEnvironment {
   std::function<DurationNs()> wall_offset_ns;
   std::function<sys::ProcessStats()> process_stats;  // may be empty
   std::vector<ChangedCode> changed_code;
+  std::set<std::string> readable_types;  // that the embedding program may read directly
   // Does the deterministic type declare the command as a subscription? May be empty.
   std::function<bool(const std::string& type, std::string_view command)> is_subscription;
   std::function<bool(const std::string& type)> is_typed;  // RAFTCS_SM_TYPED; may be empty

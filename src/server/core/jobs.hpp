@@ -86,6 +86,7 @@ struct QueryItem {
   bool may_move = false;  // its client follows a redirection
   bool skips_clock = false;  // it is linearizable, but its time may be old (query_clock.hpp)
   uint64_t early_round = 0;  // not 0: it runs during this read round (early_queries.hpp)
+  LogTime log_time{};        // of the entries that precede it at a decoupled service
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

@@ -113,8 +113,10 @@ struct FieldsOf<Liveness> {
 template <>
 struct FieldsOf<ServiceChanges> {
   ServicesByName services;
-  bool services_changed = false;  // a service was dropped or renamed
-  uint64_t services_made = 0;     // including dropped services
+  bool services_changed = false;   // a service was dropped or renamed
+  uint64_t services_made = 0;      // including dropped services
+  uint64_t services_revision = 0;  // rises whenever `services` changes
+  bool uses_time_of_day = false;   // any of them
 };
 
 // The initial services of a new cluster that this leader has yet to create.

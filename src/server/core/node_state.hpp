@@ -213,6 +213,8 @@ struct NodeState {
   const ServicesByName& services = fields_.services;
   const bool& services_changed = fields_.services_changed;
   const uint64_t& services_made = fields_.services_made;
+  const uint64_t& services_revision = fields_.services_revision;
+  const bool& uses_time_of_day = fields_.uses_time_of_day;
   const ServiceNameSet& first_services = fields_.first_services;
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
   const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;

@@ -12,6 +12,7 @@
 #include "server/core/engine_plan.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/service_health.hpp"
+#include "server/core/shared_instance.hpp"
 
 namespace raftcs::server {
 
@@ -81,6 +82,7 @@ struct ServiceDone {
   std::optional<WriteCheckpoint> checkpoint;
   Status checkpoint_failed;
   Wishes wishes;
+  std::shared_ptr<SharedInstance> shared;  // null unless it can be read directly
   FilesState files;
   files::Lost files_lost = files::Lost::no;
   std::optional<ServiceFault> failure;  // the executor has discarded the instance

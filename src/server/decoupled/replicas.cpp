@@ -29,7 +29,7 @@ void Replicas::drop(ServiceNum service) {
   if (replica->checkpoints().has_directory()) node_.out.apply.push_back(ApplyBacklogLimit{service});
   replicas_.erase(service);
   ServiceReplica::unpublish(node_, service);
-  reads_.erase(service);
+  read_fences_.erase(service);
   context_.lags.forget(service);
   early().forget(service);
   node_.out.apart.push_back({service, DiscardInstance{++context_.epoch, true}});
@@ -112,7 +112,10 @@ void Replicas::retry_or_refuse(ServiceNum service, ServiceDone& done) {
 
 void Replicas::ask(std::vector<QueryItem> items) {
   std::map<ServiceNum, std::vector<QueryItem>> queries;
-  for (QueryItem& item : items) queries[item.service].push_back(std::move(item));
+  for (QueryItem& item : items) {
+    item.log_time = node_.applied_time;
+    queries[item.service].push_back(std::move(item));
+  }
   for (auto& [service, batch] : queries)
     node_.out.apart.push_back({service, ApplyQueries{std::move(batch)}});
 }
@@ -429,11 +432,24 @@ void Replicas::propose_skip(ServiceNum service, Index entry) {
 }
 
 wire::PeerSkip::Kind Replicas::fence_reads(ServiceNum service, Index entry) {
-  Reads& reads = reads_[service];
-  if (reads.seen >= entry) return wire::PeerSkip::Kind::read;
+  ReadFence& fence = *read_fence(service);
+  if (fence.has_passed(entry)) return wire::PeerSkip::Kind::read;
   if (context_.log_at_start >= entry) return wire::PeerSkip::Kind::restarted;
-  reads.fence = std::max(reads.fence, entry);
-  return wire::PeerSkip::Kind::unread;
+  fence.raise(entry);
+  return fence.has_passed(entry) ? wire::PeerSkip::Kind::read : wire::PeerSkip::Kind::unread;
+}
+
+const std::shared_ptr<ReadFence>& Replicas::read_fence(ServiceNum service) {
+  std::shared_ptr<ReadFence>& fence = read_fences_[service];
+  if (fence == nullptr) fence = std::make_shared<ReadFence>();
+  return fence;
+}
+
+void Replicas::instance_released(ServiceNum service) {
+  if (find(service) != nullptr) return node_.out.apart.push_back({service, PruneCheckpoints{}});
+  std::set<ServiceNum> there;
+  for (const auto& [name, info] : node_.services) there.insert(info.num);
+  node_.out.snapshot.push_back(FilesSweep{there, false, ServiceNum(node_.services_made)});
 }
 
 void Replicas::screen(std::vector<QueryDone>& queries) {
@@ -446,15 +462,9 @@ void Replicas::screen(std::vector<QueryDone>& queries) {
         !(query.item.may_move && node_.service_faults.contains(query.item.service)))
       query.item.elsewhere = false;
     if (!query.result.status.is_ok()) continue;
-    const ReplyLedger& replies = replica->replies();
-    Reads& reads = reads_[query.item.service];
-    const bool is_settled =
-        query.applied <= replica->backlog().applied() && replies.is_settled(query.applied);
     if (query.item.epoch != replica->epoch() || query.applied < replica->engine_changed_at() ||
-        (reads.fence > replies.answered() && !is_settled))
+        !read_fence(query.item.service)->pass(query.applied, replica->logged_replies()))
       query.result.status = {RAFTCS_ERR_BUSY, "the service is recovering; retry the query"};
-    else
-      reads.seen = std::max(reads.seen, query.applied);
   }
 }
 

@@ -87,6 +87,10 @@ class Replicas {
   // Before query results leave: withholds those that may show a skipped command.
   void screen(std::vector<QueryDone>& queries);
 
+  // For direct reads.
+  const std::shared_ptr<ReadFence>& read_fence(ServiceNum service);
+  void instance_released(ServiceNum service);  // a read has kept it after it was discarded
+
  private:
   template <class Event>
   void deliver(ServiceNum service, const Event& event) {
@@ -105,11 +109,7 @@ class Replicas {
   NodeState& node_;
   ReplicaContext context_;
   std::map<ServiceNum, ServiceReplica> replicas_;
-  struct Reads {
-    Index seen;   // the last entry whose effects a query may have returned
-    Index fence;  // until the log has its outcome, queries see only commands with logged replies
-  };
-  std::map<ServiceNum, Reads> reads_;
+  std::map<ServiceNum, std::shared_ptr<ReadFence>> read_fences_;
   std::map<Pin, std::map<ServiceNum, Index>> pins_;  // also of services that have no replica now
   ServiceNum condemned_;
   // The backlogs of directories in the node's snapshot, and in the one that is being written.

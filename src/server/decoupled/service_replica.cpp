@@ -256,6 +256,7 @@ void ServiceReplica::executed(ServiceDone& done) {
   const bool has_progressed = done.applied > backlog_.applied() && !done.failure;
   if (!done.failure) instance_.progress_at = node_.now;
   instance_.wishes = done.wishes;
+  instance_.shared = std::move(done.shared);
   instance_.digests.insert(instance_.digests.end(), done.digests.begin(), done.digests.end());
   backlog_.applied_through(done.applied);
   busy_ns_ += done.took_ns;
@@ -314,6 +315,13 @@ void ServiceReplica::logged(const rsm::AnswersTaken& taken) {
   if (engine_changed_at() == taken.entry) engines_.pop_back();
   if (phase() != ReplicaPhase::fetching_files)  // the instance may have executed the commands
     restore({backlog_.last(), node_.now}, fault().has_value());
+}
+
+LoggedReplies ServiceReplica::logged_replies() const {
+  const auto& unlogged = replies_.unlogged();
+  return {replies_.answered(), unlogged.empty()
+                                   ? backlog_.applied()
+                                   : std::min(backlog_.applied(), unlogged.front().entry.prev())};
 }
 
 Status ServiceReplica::check_skip(Index entry) const {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
+#include "server/core/read_fence.hpp"
 #include "server/decoupled/checkpoint_lags.hpp"
 #include "server/decoupled/checkpoint_set.hpp"
 #include "server/decoupled/early_replies.hpp"
@@ -89,6 +90,8 @@ class ServiceReplica {
   }
   const Backlog& backlog() const { return backlog_; }
   const ReplyLedger& replies() const { return replies_; }
+  LoggedReplies logged_replies() const;
+  const std::shared_ptr<SharedInstance>& shared() const { return instance_.shared; }  // may be null
   const CheckpointSet& checkpoints() const { return checkpoints_; }
   CheckpointSet& checkpoints() { return checkpoints_; }
   // The backlog is large, and no checkpoint of this replica will shorten it.
@@ -189,6 +192,7 @@ class ServiceReplica {
     Mono progress_at;
     uint64_t heartbeats = 0;  // of its plugin, as last seen
     Wishes wishes;
+    std::shared_ptr<SharedInstance> shared;
     Index barrier;  // it receives only the entries before this engine change; 0: all
     std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet
     uint64_t plugin_on_trial = 0;             // its file, until a reply has matched the log

@@ -13,7 +13,9 @@ namespace {
 constexpr std::string_view kFatalCallPrefix = "crashed-";
 constexpr std::chrono::seconds kSuspectPatience{10};  // another service's suspect may hang
 
-bool may_be_refused(std::string_view function) {
+constexpr char kCheckpointNoteName[] = "running-checkpoint";
+
+bool is_refused_for_good(std::string_view function) {
   return rsm::can_be_skipped(function) || function == "digest";
 }
 
@@ -28,16 +30,19 @@ Status CrashGuard::begins(const rsm::CallPlace& place) {
     return Status::ok();
   }
   if (place.entry) last_entry_ = place.entry;
-  const storage::NotedCall call{std::string(place.function),
-                                place.function == "digest" ? last_entry_ : place.entry,
-                                std::string(place.service),
-                                std::string(place.type),
-                                code_->file,
-                                code_->version,
-                                code_->mark};
-  if (is_fatal(call)) return crash_refusal(call);
-  isolate_if_suspect(call);
-  note_->begins(call);
+  if (!is_refused_for_good(last_.function)) note_->idle();  // which clears its count of crashes
+  const bool has_entry = is_refused_for_good(place.function);
+  last_ = {place.function.starts_with("snapshot_") ? "a checkpoint" : std::string(place.function),
+           has_entry ? last_entry_ : Index(),
+           std::string(place.service),
+           std::string(place.type),
+           code_->file,
+           code_->version,
+           code_->mark};
+  if (is_fatal(last_))
+    return has_entry ? crash_refusal(last_) : crash_refusal("this member is restarted");
+  isolate_if_suspect(last_);
+  note_->begins(last_);
   return Status::ok();
 }
 
@@ -55,13 +60,7 @@ void CrashGuard::identify_code(const std::string& type) {
   if (code_ && !note_) load();
 }
 
-// The note of a fatal call is kept under a name of its own. A start may replay the command long
-// after the service has passed it, because the log has the skip only at a later index.
 void CrashGuard::load() {
-  const std::string running = where_.path(storage::kCallNoteName);
-  note_.emplace(fs_, running);
-  if (const std::string text = crash_report(*note_); !text.empty())
-    types_.host()->log(types_.host(), RAFTCS_LOG_WARNING, text.data(), text.size());
   if (const auto names = where_.list(fs_)) {
     for (const std::string& name : *names) {
       if (!name.starts_with(kFatalCallPrefix)) continue;
@@ -72,13 +71,29 @@ void CrashGuard::load() {
         (void)fs_.remove(where_.path(name));
     }
   }
-  const storage::NotedCall last = note_->ended_in();
-  if (note_->ends() < kProcessCrashesMax || !may_be_refused(last.function)) return;
-  fatal_.push_back(last);
-  const std::string name =
+  // A command that crashes also interrupts a concurrent checkpoint.
+  if (take_fatal_call(storage::kCallNoteName, &note_))
+    (void)fs_.remove(where_.path(kCheckpointNoteName));
+  take_fatal_call(kCheckpointNoteName, &checkpoint_note_);
+}
+
+// Opens a note. That of a fatal command is kept under a name of its own. A start may replay the
+// command long after the service has passed it, because the log has the skip only at a later index.
+bool CrashGuard::take_fatal_call(const std::string& name,
+                                 std::shared_ptr<storage::CallNote>* note) {
+  const std::string path = where_.path(name);
+  *note = std::make_shared<storage::CallNote>(fs_, path);
+  if (const std::string text = crash_report(**note); !text.empty())
+    types_.host()->log(types_.host(), RAFTCS_LOG_WARNING, text.data(), text.size());
+  if ((*note)->ends() < kProcessCrashesMax) return false;
+  const storage::NotedCall& last = fatal_.emplace_back((*note)->ended_in());
+  const std::string kept =
       std::string(kFatalCallPrefix) + to_string(last.entry) + "-" + last.function;
-  // If this fails, the note still has the call until the service passes its entry.
-  if (fs_.rename(running, where_.path(name)).is_ok()) note_.emplace(fs_, running);
+  // If this fails, the note still has the call until the service passes it.
+  if ((is_refused_for_good(last.function) ? fs_.rename(path, where_.path(kept)) : fs_.remove(path))
+          .is_ok())
+    *note = std::make_shared<storage::CallNote>(fs_, path);
+  return true;
 }
 
 // The next digest would crash as this one did, so its entry does not matter.
@@ -94,7 +109,7 @@ bool CrashGuard::is_fatal(const storage::NotedCall& call) const {
 // they share the mutex.
 void CrashGuard::isolate_if_suspect(const storage::NotedCall& call) {
   static std::timed_mutex one_suspect;
-  if (note_->ends() == 0 || !call.same_place(note_->ended_in()) || !may_be_refused(call.function)) {
+  if (note_->ends() == 0 || !call.same_place(note_->ended_in())) {
     suspect_ = {};
   } else if (suspect_.mutex() == nullptr) {
     note_->idle();

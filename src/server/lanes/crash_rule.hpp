@@ -33,11 +33,14 @@ inline std::string crash_report(const storage::CallNote& note) {
          ": unless it was killed, the plugin crashed it";
 }
 
-inline Status crash_refusal(const storage::NotedCall& call) {
+inline Status crash_refusal(const std::string& until) {
   return {RAFTCS_ERR_PLUGIN_FAILED,
           "the process crashed " + std::to_string(kProcessCrashesMax) +
-              " times in a row while it ran, so it is not run again until " +
-              (call.file.empty() ? "the plugin" : call.file) + " is replaced or touched"};
+              " times in a row while it ran, so it is not run again until " + until};
+}
+
+inline Status crash_refusal(const storage::NotedCall& call) {
+  return crash_refusal((call.file.empty() ? "the plugin" : call.file) + " is replaced or touched");
 }
 
 }  // namespace raftcs::server

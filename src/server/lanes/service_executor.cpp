@@ -51,7 +51,7 @@ ServiceExecutor::ServiceExecutor(ServiceNum service, rsm::TypeSource& types,
                                  const files::Bounds& files)
     : service_(service),
       bounds_(bounds),
-      home_(types, fs, directory, service, files),
+      shared_home_(std::make_shared<ServiceHome>(types, fs, directory, service, files)),
       machine_(home_, limits, static_cast<bool>(service)),
       checkpoint_(std::make_shared<OpenCheckpoint>()) {
   home_.supervision().is_cancelled = [this] { return is_cancelled(); };
@@ -103,6 +103,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
   if (home_.has_directory() && home_.home().openings != openings) sweep_instances(out);
   if (!has_instance()) return;
   out->wishes = {machine_.next_timer(), machine_.wants_presence()};
+  out->shared = shared_;
   report(out);
   if (is_broken()) fail({RAFTCS_ERR_CORRUPT, "its state files are corrupt"}, {}, out);
 }
@@ -144,11 +145,24 @@ void ServiceExecutor::report(ServiceDone* out) {
 // Waits for the checkpoint thread, so that no two instances ever have the state files open.
 void ServiceExecutor::discard() {
   epoch_ = 0;
+  if (shared_ != nullptr) std::exchange(shared_, nullptr)->close();
   ++home_.home().openings;  // the open checkpoint must not merge
   const std::lock_guard lock(checkpoint_->mutex);
   checkpoint_->epoch = 0;
   checkpoint_->snapshot.reset();
   machine_.clear();
+}
+
+// Call after each change of the machine. A rename replaces the instance within an epoch.
+void ServiceExecutor::share_instance() {
+  std::shared_ptr<rsm::Readable> instance = machine_.readable(kOnlyService);
+  if (shared_ != nullptr && !shared_->is_of(instance.get()))
+    std::exchange(shared_, nullptr)->close();
+  if (instance == nullptr) return;
+  if (shared_ == nullptr)
+    shared_ = std::make_shared<SharedInstance>(shared_home_, std::move(instance));
+  shared_->set_begun(begun());
+  shared_->set_context(machine_.query_context(kOnlyService));
 }
 
 // An instance's directory is unlocked once destroy has returned, or its process has died.
@@ -235,6 +249,7 @@ Status ServiceExecutor::restore(const Checkpoint& from, ServiceDone* out) {
     return n;
   }));
   home_.restored(from.at);
+  share_instance();
   return Status::ok();
 }
 
@@ -254,12 +269,14 @@ Status ServiceExecutor::apply(const rsm::BacklogEntry& next, ServiceDone* out) {
   RCS_ASSIGN(entry, next.load());
   RCS_TRY(home_.before(entry));
   begun_ = entry.index.value;
+  if (shared_ != nullptr) shared_->set_begun(entry.index);
   // On all members, a mark is the service's first entry after a multiple of the index or time.
   const bool is_mark =
       entry.index.value / bounds_.mark_every != machine_.applied().value / bounds_.mark_every ||
       entry.time.ns / kMarkNs != machine_.time().ns / kMarkNs;
   output_.clear();
   RCS_TRY(machine_.apply(entry, &output_));
+  if (home_.has_directory()) share_instance();
   for (const rsm::Reply& reply : output_.replies) out->result_bytes += reply.data.size();
   for (const rsm::Push& push : output_.pushes) out->result_bytes += push.payload.size();
   for (rsm::Answers& part : rsm::answers_of(output_, service_, entry.index))
@@ -279,6 +296,8 @@ Status ServiceExecutor::apply(const rsm::BacklogEntry& next, ServiceDone* out) {
 }
 
 bool ServiceExecutor::on(ApplyQueries& job, ServiceDone* out) {
+  for (const QueryItem& each : job.items) machine_.set_log_time(each.log_time);
+  if (shared_ != nullptr) share_instance();
   auto item = job.items.begin();
   for (bool batches = true; item != job.items.end() && !is_full(*out);) {
     has_later_queries_ = item + 1 != job.items.end();
@@ -380,9 +399,12 @@ bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
   checkpoint_->epoch = epoch_;
   checkpoint_->snapshot = std::move(*snapshot);
   const CheckpointWritten begun_as{service_, epoch_, {machine_.applied(), {}}};
-  const auto write = [this, open = checkpoint_, begun_as] {
+  const auto write = [this, open = checkpoint_, begun_as,
+                      watch = crash_guard_ ? crash_guard_->checkpoint_watch() : CheckpointWatch()] {
     CheckpointWritten written = begun_as;
+    if (watch.note) watch.note->begins(watch.call);
     written.status = open->write(&written, [this] { return is_cancelled(); });
+    if (watch.note) watch.note->idle();
     return written;
   };
   out->checkpoint = {service_, write};

@@ -27,7 +27,7 @@ namespace raftcs::server {
 
 class ServiceExecutor {
  public:
-  // Service 0 only tries out new services.
+  // Service 0 only tries out new services. `types` and `fs` must outlive all direct reads.
   ServiceExecutor(ServiceNum service, rsm::TypeSource& types, const rsm::Limits& limits,
                   const LaneBounds& bounds, sys::FileSystem& fs, const std::string& directory,
                   const files::Bounds& files = {});
@@ -74,6 +74,7 @@ class ServiceExecutor {
   void fail(const Status& why, Index entry, ServiceDone* out);
   void report(ServiceDone* out);
   void discard();
+  void share_instance();
   void sweep_instances(ServiceDone* out);
   bool is_cancelled() const { return epoch_ < wanted_epoch_; }
   bool has_instance() const { return epoch_ != 0 && !is_cancelled(); }
@@ -86,10 +87,12 @@ class ServiceExecutor {
   std::atomic<uint64_t> epoch_{0};  // of the instance; 0: there is none
   std::atomic<uint64_t> wanted_epoch_{0};
   std::atomic<uint64_t> begun_{0};
-  std::shared_ptr<CrashGuard> crash_guard_;  // null in the simulator
-  ServiceHome home_;
+  std::shared_ptr<CrashGuard> crash_guard_;         // null in the simulator
+  const std::shared_ptr<ServiceHome> shared_home_;  // a direct read may outlive the executor
+  ServiceHome& home_ = *shared_home_;
   rsm::Machine machine_;
-  rsm::ApplyOutput output_;  // of the entry in progress
+  std::shared_ptr<SharedInstance> shared_;  // null unless the instance can be read directly
+  rsm::ApplyOutput output_;                 // of the entry in progress
   const std::shared_ptr<OpenCheckpoint> checkpoint_;
   std::optional<FilesReceiver> incoming_files_;
   DigestSchedule digests_;

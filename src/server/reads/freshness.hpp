@@ -36,8 +36,10 @@ class Freshness {
   }
   void applied(Index index) {
     applied_ = index;
-    for (; !ahead_.empty() && ahead_.front().index <= index; ahead_.pop_front())
+    for (; !ahead_.empty() && ahead_.front().index <= index; ahead_.pop_front()) {
       as_of_ = std::max(as_of_.value_or(ahead_.front().asked), ahead_.front().asked);
+      index_ = std::max(index_, ahead_.front().index);
+    }
   }
   // Whether the applied state satisfies the bounds. Requires: a bound is set. All times come from
   // clock().
@@ -45,6 +47,7 @@ class Freshness {
     return bounds.are_met(applied_, as_of_, now);
   }
   std::optional<Mono> as_of() const { return as_of_; }
+  Index index() const { return index_; }  // a read index for as_of()
 
  private:
   static constexpr size_t kAheadMax = 1024;  // further points are dropped; new ones follow
@@ -53,7 +56,7 @@ class Freshness {
     Index index;
   };
   std::optional<Mono> reading_;
-  Index applied_;
+  Index applied_, index_;
   std::optional<Mono> as_of_;  // everything committed by this time is applied
   std::deque<Point> ahead_;    // confirmed read indexes that are not applied yet
 };

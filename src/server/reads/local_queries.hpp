@@ -1,12 +1,13 @@
-// local_queries.hpp: runs a local client's query on the thread that calls it.
+// local_queries.hpp: runs a local client's query, or a direct read, on the thread that calls it.
 //
-// Only the common case is served. In any other the caller sends the query as usual, so the reasons
-// for refusing one stay in reads/query_router.cpp alone.
+// Of queries, only the common case is served. In any other the caller sends the query as usual, so
+// the reasons for refusing one stay in reads/query_router.cpp alone.
 //
 // Threads: any. It may outlive its server, and then serves nothing.
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -14,6 +15,7 @@
 #include "base/curve_key.hpp"
 #include "base/result.hpp"
 #include "base/uuid.hpp"
+#include "server/core/shared_instance.hpp"
 #include "server/reads/freshness.hpp"
 
 namespace raftcs::server {
@@ -35,6 +37,16 @@ struct LocalAnswer {
   Index index{};
 };
 
+struct DirectRead {
+  std::string_view service;
+  std::string_view type;  // that the service must have; empty: any
+  bool is_stale = false;
+  ReadBounds bounds;
+  Mono deadline;
+};
+using BarrierDone = std::function<void(raftcs_status_t status, Index index)>;
+enum class ReadWait : uint8_t { until_current, none };
+
 class LocalQueries {
  public:
   virtual ~LocalQueries() = default;
@@ -43,6 +55,11 @@ class LocalQueries {
   // Waits at most one election timeout for a read index. nullopt: send the query as usual.
   virtual std::optional<LocalAnswer> run(const LocalQuery& query) = 0;
   virtual void interrupt() = 0;
+
+  // As raftcs_server_read and raftcs_server_read_barrier. Unless the barrier is refused, `done` is
+  // called once, on any thread and before the server reports its stop.
+  virtual raftcs_status_t read(const DirectRead& read, ReadWait wait, const ReadFunction& run) = 0;
+  virtual raftcs_status_t add_barrier(const DirectRead& read, BarrierDone done) = 0;
 };
 
 }  // namespace raftcs::server

@@ -3,16 +3,43 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "server/core/access.hpp"
+#include "server/core/read_fence.hpp"
+#include "server/core/shared_instance.hpp"
 #include "server/metering/call_meter.hpp"
 #include "server/reads/freshness.hpp"
 #include "table_store/imported.hpp"
 #include "tables/worker/worker.hpp"
 
 namespace raftcs::server {
+
+// A service that the program may read directly (direct_reads.hpp).
+struct EngineView {
+  ServiceNum num;
+  std::string type;
+  raftcs_status_t status = RAFTCS_ERR_BUSY;    // which means that it has no running instance yet
+  std::shared_ptr<SharedInstance> instance{};  // null unless the status is OK
+  std::shared_ptr<ReadFence> fence{};
+  Index executed{};    // the instance has all its entries up to this index
+  LogTime log_time{};  // and up to this time
+  LoggedReplies logged{};
+};
+
+struct EnginesView {
+  raftcs_status_t status = RAFTCS_ERR_BUSY;  // of the node
+  std::map<std::string, EngineView, std::less<>> engines;
+  std::set<std::string, std::less<>> other_services;
+  uint64_t services_revision = 0;  // of those names
+  bool knows_services = false;     // none is missing because this node or the cluster is starting
+  Index applied, committed;
+  Mono lease_until;                 // until then, `committed` is a read index
+  std::optional<Mono> fresh_as_of;  // all that was committed by then is at or before `fresh`
+  Index fresh;
+};
 
 // The node after an event-loop iteration. It shares the pins that the node holds anyway, so the
 // store copies no further page for it.
@@ -34,9 +61,11 @@ struct LocalView {
   Index applied;
   std::optional<Mono> fresh_as_of;    // see Freshness
   uint64_t granted = 0, refused = 0;  // see ReadTickets
-  Mono linearizable_until;            // by the leader lease; on sys::boot_now()
+  Index granted_index;
+  Mono linearizable_until;  // by the leader lease; on sys::boot_now()
   LogTime applied_time;
   uint32_t cluster_level = 0;
+  EnginesView direct;  // empty unless the program has registered such a type
 };
 
 // What callers have done since the previous iteration.
@@ -56,6 +85,8 @@ struct LocalNews {
   };
   std::vector<Tally> tallies;
   std::vector<Failure> failures;
+  std::set<ServiceNum> failed_reads;
+  std::set<ServiceNum> orphaned_reads;  // they have kept a discarded instance alive
   uint64_t lease_reads = 0;
   bool wants_time = false;  // a query that waits for `ticket` may read the time
   uint64_t ticket = 0;      // the highest one that was drawn; 0: none

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <utility>
 
+#include "sys/callback_thread.hpp"
 #include "sys/clock.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/worker/caller_code.hpp"
@@ -72,9 +74,10 @@ QueryBoard::QueryBoard(const Options& options, Host host)
 
 // --- the event loop -----------------------------------------------------------------------------
 
-std::optional<LocalNews> QueryBoard::take_news() {
-  if (!has_news_) return std::nullopt;
+std::optional<LocalNews> QueryBoard::take_news(Mono now) {
+  if (!has_news_ && now < next()) return std::nullopt;
   const Lock lock(mutex_);
+  barriers_.ask(now, &tickets_, &news_);
   has_news_ = false;
   return std::exchange(news_, {});
 }
@@ -88,7 +91,25 @@ bool QueryBoard::publish(const std::function<void(LocalView* view)>& update) {
   const std::pair before(view_.granted, view_.refused);
   update(&view_);
   published_.notify_all();
-  return before != std::pair(view_.granted, view_.refused);
+  if (barriers_.is_waiting()) {
+    barriers_.step(view_, sys::mono_now(), sys::boot_now());
+    next_ = barriers_.next();
+  }
+  return before != std::pair(view_.granted, view_.refused) || barriers_.has_ended();
+}
+
+void QueryBoard::end_waits() {
+  Lock lock(mutex_);
+  report_barriers(lock);
+  lock.unlock();
+  changed_.notify_all();
+}
+
+void QueryBoard::report_barriers(Lock& lock) {
+  if (!barriers_.has_ended()) return;
+  const std::vector<ReadBarriers::Ended> ended = barriers_.take_ended();
+  const Unlocked unlocked(*this, lock, in_host_);
+  for (const ReadBarriers::Ended& each : ended) each.done(each.status, each.index);
 }
 
 void QueryBoard::unpin(ServiceNum service, Mono now) {
@@ -101,6 +122,10 @@ void QueryBoard::close() {
   Lock lock(mutex_);
   is_closed_ = true;
   view_.services.clear();
+  view_.direct = {};
+  view_.direct.status = RAFTCS_ERR_CLOSED;
+  barriers_.close();
+  report_barriers(lock);
   changed_.notify_all();
   changed_.wait(lock, [this] { return in_host_ == 0; });
   changed_.wait_for(lock, std::chrono::nanoseconds(methods_until_ - sys::mono_now()),
@@ -250,15 +275,79 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   if (now >= until) log_text = answer.status == RAFTCS_ERR_PLUGIN_FAILED ? answer.data.str() : "";
   if (!log_text.empty() && news_.failures.size() < kLocalFailuresMax)
     news_.failures.push_back({num, std::move(log_text)});
-  count(num, query, answer, now - since, now - began);
+  count(num, method_of(query.payload), answer, now - since, now - began);
   return answer;
 }
 
-void QueryBoard::count(ServiceNum service, const LocalQuery& query, const LocalAnswer& answer,
+// --- direct reads -------------------------------------------------------------------------------
+
+raftcs_status_t QueryBoard::add_barrier(const DirectRead& read, BarrierDone done) {
+  Lock lock(mutex_);
+  if (is_closed_) return RAFTCS_ERR_CLOSED;
+  if (!barriers_.add(view_.direct, read, std::move(done), sys::boot_now())) return RAFTCS_ERR_BUSY;
+  next_ = barriers_.next();
+  if (barriers_.is_waiting()) {
+    has_news_ = true;
+    const Unlocked unlocked(*this, lock, in_host_);
+    host_.run_iteration();
+  }
+  report_barriers(lock);
+  return RAFTCS_OK;
+}
+
+Result<Index> QueryBoard::await_barrier(const DirectRead& read) {
+  const auto ended = std::make_shared<std::promise<std::pair<raftcs_status_t, Index>>>();
+  const raftcs_status_t added = add_barrier(
+      read, [ended](raftcs_status_t status, Index index) { ended->set_value({status, index}); });
+  if (added != RAFTCS_OK) return Status(added, {});
+  const auto [status, index] = ended->get_future().get();
+  if (status != RAFTCS_OK) return Status(status, {});
+  return index;
+}
+
+raftcs_status_t QueryBoard::read(const DirectRead& read, ReadWait wait, const ReadFunction& run) {
+  const Mono since = sys::mono_now();
+  const rsm::Patience patience{0, [&read] { return sys::mono_now() >= read.deadline; }};
+  const bool needs_clock = !read.is_stale || read.bounds.max_age_ns != 0 || read.bounds.min_index;
+  Lock lock(mutex_);
+  std::optional<NeededIndex> needed =
+      needed_index(view_.direct, read, needs_clock ? sys::boot_now() : Mono());
+  ReadPermit permit;
+  ReadOutcome outcome;
+  while (outcome.kind == ReadOutcome::Kind::not_run) {
+    const raftcs_status_t status = begin_read(
+        view_.direct, read, needed.transform([](auto known) { return known.index; }), &permit);
+    if (status != RAFTCS_OK && (status != RAFTCS_ERR_BUSY || wait == ReadWait::none)) return status;
+    lock.unlock();
+    if (status == RAFTCS_OK) {
+      const sys::CallbackScope as_on_a_worker;
+      outcome = permit.instance->read(run, permit.log_time, patience);
+      // A command has just failed, and the event loop is about to learn of it.
+      if (outcome.kind == ReadOutcome::Kind::not_run && wait == ReadWait::none)
+        return RAFTCS_ERR_BUSY;
+    } else if (const Result<Index> index = await_barrier(read)) {
+      needed = NeededIndex{*index, needed && needed->is_by_lease};
+    } else {
+      return index.status().code();
+    }
+    if (outcome.kind == ReadOutcome::Kind::not_run && patience.is_over())
+      return RAFTCS_ERR_TIMED_OUT;
+    lock.lock();
+  }
+  const raftcs_status_t status = end_read(view_.direct, read.service, permit, outcome, &news_);
+  has_news_.store(true, std::memory_order_release);
+  if (status == RAFTCS_ERR_BUSY || is_closed_) return status;
+  const DurationNs took_ns = sys::mono_now() - since;
+  count(permit.service, {}, {status}, took_ns, took_ns);
+  if (needed->is_by_lease) ++news_.lease_reads;
+  return status;
+}
+
+void QueryBoard::count(ServiceNum service, std::string_view name, const LocalAnswer& answer,
                        DurationNs took, DurationNs run_ns) {
   // Unknown names and the codes of refusals are not told apart, so that there are few tallies.
   const bool is_known = answer.app_code != tables::kNoSuchMethod;
-  const MethodName method(is_known ? method_of(query.payload) : std::string_view());
+  const MethodName method(is_known ? name : std::string_view());
   const CallEnding ending = answer.status == RAFTCS_OK
                                 ? CallEnding::replied(true, answer.app_code != 0 ? 1 : 0)
                                 : CallEnding{.is_query = true, .has_run = true};

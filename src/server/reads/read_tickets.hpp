@@ -21,11 +21,14 @@ class ReadTickets {
   }
   void refuse(uint64_t ticket) { refused_ = std::max(refused_, ticket); }
   void applied(Index index) {
-    for (; !applying_.empty() && applying_.front().index <= index; applying_.pop_front())
+    for (; !applying_.empty() && applying_.front().index <= index; applying_.pop_front()) {
       granted_ = std::max(granted_, applying_.front().ticket);
+      granted_index_ = std::max(granted_index_, applying_.front().index);
+    }
   }
 
   uint64_t granted() const { return granted_; }  // the applied state is linearizable up to here
+  Index granted_index() const { return granted_index_; }  // a read index for all of those
   uint64_t refused() const { return refused_; }
 
  private:
@@ -35,6 +38,7 @@ class ReadTickets {
   };
   std::deque<Confirmed> applying_;
   uint64_t granted_ = 0, refused_ = 0;
+  Index granted_index_;
 };
 
 }  // namespace raftcs::server

@@ -140,6 +140,11 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
   if (node_.throttled.contains(call.num) && call.now - s.last_command < kSeldomNs)
     return Refusal::throttled;
   if (!has_space) return Refusal::no_space;
+  // After an outage, the time of day in the log is behind until this leader has set it.
+  if (node_.uses_time_of_day && call.service != nullptr &&
+      call.service->has(rsm::ServiceCapabilities::kTimeOfDay) && !RCS_MUTANT("TD-01") &&
+      !sessions_.proposals.refresh_time_of_day())
+    return Refusal::unknown_time;
   return std::nullopt;
 }
 

@@ -112,12 +112,20 @@ void ServiceChanges::measured(const Measured& measured) {
   clients_.answer(asked->origin, measured.status, text_of(reply));
 }
 
+static void note_service_change(FieldsOf<ServiceChanges>* table) {
+  ++table->services_revision;
+  table->uses_time_of_day = std::ranges::any_of(table->services, [](const auto& each) {
+    return each.second.has(rsm::ServiceCapabilities::kTimeOfDay);
+  });
+}
+
 void ServiceChanges::restored(const Restored& state) {
   auto& table = node_.edit(Owner<ServiceChanges>());
   table.services.clear();
   for (const rsm::ServiceInfo& info : state.services) table.services[info.name] = info;
   table.services_made = state.services_made;
   table.services_changed = state.services_changed;
+  note_service_change(&table);
 }
 
 // An output lists its changes by kind, not in log order, and a name may have passed from one
@@ -162,6 +170,7 @@ void ServiceChanges::update_table(const rsm::ApplyOutput& output) {
   table.services.clear();
   for (const auto& [num, info] : by_number) table.services[info.name] = info;
   RCS_CHECK(table.services.size() == by_number.size());
+  note_service_change(&table);
 }
 
 void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {

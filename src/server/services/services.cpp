@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "raft/membership.hpp"
+#include "server/admission/refusal.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/address_space.hpp"
 
@@ -60,6 +61,10 @@ bool has_unreachable(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told && !m.heard; });
 }
 
+bool asks_for_time(const std::optional<rsm::ServiceCapabilities>& capabilities) {
+  return capabilities && capabilities->has(rsm::ServiceCapabilities::kTimeOfDay);
+}
+
 }  // namespace
 
 Services::Services(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers)
@@ -98,6 +103,24 @@ std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& 
   return declared;
 }
 
+Status prepare_capabilities(const std::optional<rsm::ServiceCapabilities>& capabilities,
+                            uint32_t level, Proposals& proposals) {
+  if (!asks_for_time(capabilities)) return Status::ok();
+  if (level < rsm::kLevelTimeOfDay)
+    return {RAFTCS_ERR_UNSUPPORTED, "a type with RAFTCS_SM_TIME_OF_DAY needs feature level " +
+                                        std::to_string(rsm::kLevelTimeOfDay) +
+                                        ": upgrade all members, and run 'raftcs level raise'"};
+  if (proposals.refresh_time_of_day()) return Status::ok();
+  return {RAFTCS_ERR_BUSY, std::string(describe_refusal(Refusal::unknown_time).text)};
+}
+
+// A new service has no command in flight, and gets none until the leader knows the time.
+Status Services::prepare(const rsm::CreateService& op) {
+  const Status status = prepare_capabilities(
+      op.capabilities, std::max(node_.cluster_level, proposed_level_), proposals_);
+  return status.code() == RAFTCS_ERR_BUSY ? Status::ok() : status;
+}
+
 Status check_can_skip(const rsm::ServiceInfo& service) {
   if (!service.tables) return Status::ok();
   return {RAFTCS_ERR_INVALID_ARGUMENT,
@@ -118,6 +141,7 @@ void Services::forget_first() {
 // recreated.
 void Services::try_first() {
   forget_first();
+  proposed_level_ = 0;
   initial().initial_decoupled.clear();
   late_ = {late_.attempt + 1};
   if (pending_) let_clients_wait(true);
@@ -160,7 +184,9 @@ void Services::try_first() {
 // Requires: the cluster is new.
 void Services::raise_level(const MemberOffers& members) {
   const uint32_t level = highest_of_all(members);
-  if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
+  if (level <= node_.cluster_level) return;
+  proposals_.add_alone(rsm::RaiseLevel{level});
+  proposed_level_ = level;
 }
 
 // While an initial member is silent, a new cluster stays at the lowest feature level, and would
@@ -169,7 +195,8 @@ void Services::raise_level(const MemberOffers& members) {
 bool Services::awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const {
   return std::ranges::any_of(silent, [&](const MemberOffer& each) {
     const raft::Member* member = raft::find_member(node_.raft.membership(), each.id);
-    return member != nullptr && (op.tables || (op.apart && !member->witness));
+    return member != nullptr &&
+           (op.tables || asks_for_time(op.capabilities) || (op.apart && !member->witness));
   });
 }
 
@@ -338,6 +365,7 @@ void Services::tried_first(ServicesTried& done) {
       continue;
     }
     if (status.is_ok()) status = check_mappable(op, done);
+    if (status.is_ok()) status = prepare(op);
     if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
@@ -445,10 +473,11 @@ void Services::late_members_reported(const OffersByType& offers) {
   node_.out.apply.push_back(std::move(job));
 }
 
-void Services::tried_late(const ServicesTried& done) {
+void Services::tried_late(ServicesTried& done) {
   if (!node_.serving()) late_ = {late_.attempt + 1};  // turn() starts over
   if (!pending_ || late_.on_trial.empty()) return;
-  for (const auto& [op, status] : done.tried) {
+  for (auto& [op, status] : done.tried) {
+    if (status.is_ok()) status = prepare(op);
     if (const auto made = node_.services.find(op.name); made != node_.services.end()) {
       const rsm::ServiceInfo& service = made->second;
       if (status.is_ok() && service.type == op.type && service.apply_version < op.apply_version)
@@ -494,6 +523,7 @@ void Services::tried(ServicesTried&& done) {
                   who_was_not_asked(creation->silent) + ". Start or remove that member, and retry"};
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);
   if (status.is_ok()) status = check_mappable(op, done);
+  if (status.is_ok() && node_.serving()) status = prepare(op);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});
   const auto is_proposed = [&name = op.name](const Creation& c) {

@@ -20,6 +20,10 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
 // The capabilities to log for a service, unless it has them already.
 std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
                                                                const rsm::ServiceInfo& service);
+// Call before proposing these capabilities at this feature level. It logs the time of day for a
+// service that asks for it.
+Status prepare_capabilities(const std::optional<rsm::ServiceCapabilities>& capabilities,
+                            uint32_t level, Proposals& proposals);
 // Refuses `service skip`, which only a deterministic service needs.
 Status check_can_skip(const rsm::ServiceInfo& service);
 Status check_service_name(const std::string& name);  // validates the name for a new service
@@ -57,6 +61,7 @@ class Services {
                                  uint32_t version) const;
   bool runs_apart(const std::string& type) const;
   bool awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const;
+  Status prepare(const rsm::CreateService& op);
   Status check_descriptors(const rsm::CreateService& op) const;
   Status check_mappable(const rsm::CreateService& op, const ServicesTried& done) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;
@@ -69,7 +74,7 @@ class Services {
   void let_clients_wait(bool wait);
   void await_late_members();
   void late_members_reported(const OffersByType& offers);
-  void tried_late(const ServicesTried& done);
+  void tried_late(ServicesTried& done);
   void not_made(const std::string& name, const Status& why);
   std::string plugins_json() const;
   FieldsOf<Services>& initial() { return node_.edit(Owner<Services>()); }
@@ -93,6 +98,7 @@ class Services {
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
   Mono held_until_ = Mono::never();
+  uint32_t proposed_level_ = 0;  // in this term
   // The types of the initial decoupled services by name, from the dry run until the creation.
   std::map<std::string, std::string> starting_;
   MemberOffers address_space_;  // as the members reported it for the latest creation

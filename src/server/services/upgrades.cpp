@@ -96,6 +96,9 @@ void Upgrades::told(const Call& call) {
                                              ": not every member has version " +
                                              std::to_string(version) + ": " + lacking},
                   now);
+  if (const Status ready = prepare_capabilities(capabilities, node_.cluster_level, proposals_);
+      !ready.is_ok())
+    return answer(call, ready.with_context(who + " was not upgraded"), now);
   if (wish.dry_run) return answer(call, Status::ok(), version);
   UpgradeRequest proposed = wish;
   proposed.version = version;

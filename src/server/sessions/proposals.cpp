@@ -2,6 +2,9 @@
 #include "server/sessions/proposals.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+
+#include "base/mutant.hpp"
 
 namespace raftcs::server {
 
@@ -50,6 +53,19 @@ void Proposals::add_command(SessionNum session, const wire::Request& m, ServiceN
   batch_.add_command(session, m.id, m.lowest_pending, service, m.payload.data(), m.payload.size());
   ++waiting_.clients;
   count();
+}
+
+bool Proposals::refresh_time_of_day() {
+  constexpr int64_t kDriftMaxMs = 50;
+  const MajorityClock& majority = node_.majority_clock;
+  if (!node_.environment.wall_ms || majority.is_awaited(node_.now)) return false;
+  const int64_t own_ms = node_.environment.wall_ms();
+  const int64_t unix_ms = RCS_MUTANT("TD-02") ? own_ms : majority.timer_wall_ms(own_ms, node_.now);
+  const int64_t epoch_ms = unix_ms - node_.raft.cluster_time(node_.now).ns / kNsPerMs;
+  if (epoch_ms_ && std::abs(epoch_ms - *epoch_ms_) <= kDriftMaxMs) return true;
+  epoch_ms_ = epoch_ms;
+  add(rsm::SetTimeOfDay{{.epoch_ms = epoch_ms}});
+  return true;
 }
 
 void Proposals::count() {
@@ -129,6 +145,7 @@ void Proposals::drop() {
   batch_ = rsm::OpsWriter();
   batch_size_ = replied_ = 0;
   waiting_ = {};
+  epoch_ms_.reset();
   admission_.lost();
 }
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "server/admission/admission.hpp"
@@ -29,6 +30,9 @@ class Proposals {
   void add_alone(const rsm::Op& operation);       // puts the operation in its own entry
   void add_together(const std::vector<rsm::CreateService>& creations);  // in one entry
   void add_command(SessionNum session, const wire::Request& request, ServiceNum service);
+  // Adds the time of day if the log does not imply it, which is so in each new term. False: this
+  // leader does not know the time yet. Requires: rsm::kLevelTimeOfDay is in force or proposed.
+  bool refresh_time_of_day();
 
   bool empty() const { return batch_.empty() && sealed_.empty(); }
   bool are_held_up() const { return !sealed_.empty(); }  // Raft has not accepted a full batch yet
@@ -78,6 +82,7 @@ class Proposals {
   Mono last_at_;
   DurationNs commit_ns_ = 0;  // of the last committed entry
   LogTime last_time_;
+  std::optional<int64_t> epoch_ms_;  // of the last rsm::SetTimeOfDay in this term
   GroupCommit gathering_;
   CommitPacing pacing_;
   Mono due_at_ = Mono::never();

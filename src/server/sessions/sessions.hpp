@@ -24,6 +24,7 @@ struct Sessions {
   // Proposes the pending operations to the log.
   void propose(Mono now) {
     pushes.flush_acks(now);
+    if (node_.uses_time_of_day && node_.serving()) proposals.refresh_time_of_day();
     proposals.flush(now);
   }
   // Rounds in which a majority confirms that this node leads. Continuations wait for one.

@@ -6,10 +6,10 @@
 // has been without its client for longer than a moment, or has it again, and only while a state
 // machine asks for it (decision 0019).
 //
-// The next leader continues from the time of the last entry. So while a timer is pending, an
-// otherwise idle log gets an empty entry every second. It gets one every five seconds while a table
-// service exists, whose methods measure ages, or while health warns about idempotency keys, whose
-// rate and expiry follow the log's time.
+// The next leader continues from the time of the last entry. So while a timer is pending, or a
+// service reads the time of day, an otherwise idle log gets an empty entry every second. It gets
+// one every five seconds while a table service exists, whose methods measure ages, or while health
+// warns about idempotency keys, whose rate and expiry follow the log's time.
 #include "server/sessions/timers.hpp"
 
 #include <algorithm>
@@ -55,7 +55,7 @@ Mono Timers::next() const {
 }
 
 Mono Timers::log_time_at() const {
-  const bool has_timer = next_timer_ != LogTime::never();
+  const bool has_timer = next_timer_ != LogTime::never() || node_.uses_time_of_day;
   const bool needs_time = has_timer || has_tables_ || node_.has(Trouble::idempotency_keys);
   if (!needs_time || !node_.serving()) return Mono::never();
   const Mono logged_at = std::max(proposals_.last_at(), time_logged_at_);

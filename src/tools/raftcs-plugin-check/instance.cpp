@@ -44,6 +44,11 @@ raftcs_status_t stream_read(const raftcs_reader_t* reader, void* buf, size_t cap
   return RAFTCS_OK;
 }
 
+int64_t unix_time_ms(const raftcs_sm_type_t& type, int64_t cluster_time_ns) {
+  constexpr int64_t kEpochMs = 1'800'000'000'000;
+  return (type.flags & RAFTCS_SM_TIME_OF_DAY) != 0 ? kEpochMs + cluster_time_ns / 1'000'000 : 0;
+}
+
 }  // namespace
 
 struct Instance::Call {
@@ -237,6 +242,7 @@ raftcs_status_t Instance::apply(uint64_t first_index, const Command* commands, u
   batch.apply_version = version_;
   batch.cluster_time_ns = time_ns_;
   batch.commands = &wide[0].command;
+  batch.unix_time_ms = unix_time_ms(*type_, time_ns_);
   Call call(this, count);
   const raftcs_status_t s = guarded(
       "apply", [&] { return type_->apply(sm_, &batch, &call.sink); },
@@ -255,6 +261,7 @@ raftcs_status_t Instance::query(const std::string& data, uint64_t session, std::
   q.cluster_time_ns = time_ns_;
   q.data = data.data();
   q.len = data.size();
+  q.unix_time_ms = unix_time_ms(*type_, time_ns_);
   Call call(this, 1, true);
   call.result = result;
   return guarded("query", [&] { return type_->query(sm_, &q, &call.sink); });
@@ -339,7 +346,8 @@ raftcs_status_t Instance::timers(const char** failed_in) {
     *failed_in = "next_timer_ns";
     if (const auto s = next_timer(&at); s != RAFTCS_OK || at > time_ns_) return s;
     *failed_in = "timer";
-    raftcs_timer_t timer{sizeof timer, version_, time_ns_, ahead_ + commands_ + 1};
+    raftcs_timer_t timer{sizeof timer, version_, time_ns_, ahead_ + commands_ + 1,
+                         unix_time_ms(*type_, time_ns_)};
     Call call(this, 0);
     const auto s = guarded("timer", [&] { return run(sm_, &timer, &call.sink); });
     if (s != RAFTCS_OK) return s;

@@ -1,7 +1,8 @@
 // buggy.cpp: a counter with its own directory, whose commands and queries have bugs on request.
 //
 // Every command adds 1 after it has replied with the new count. The setting `folder` names a
-// directory in which the counter leaves traces for the test.
+// directory in which the counter leaves traces for the test. A file `begin`, `checkpoint` or
+// `write` there makes that function crash.
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -19,11 +20,13 @@ class Buggy : public raftcs_sm::DirectoryMachine {
       .id = "org.test.buggy", .flags = RAFTCS_SM_OWN_DIRECTORY | RAFTCS_SM_CONCURRENT_QUERY};
 
   void begin() override {
+    crash_if_told("begin");
     uint64_t count = 0;
     std::ifstream(std::string(directory()) + "/count") >> count;
     count_ = count;
   }
   void checkpoint(const std::string& target) override {
+    crash_if_told("checkpoint");
     std::ofstream(target + "/count") << count_.load();
   }
 
@@ -47,12 +50,35 @@ class Buggy : public raftcs_sm::DirectoryMachine {
     answer.reply(0, std::to_string(count_));
   }
 
- private:
+ protected:
   std::filesystem::path folder() { return setting("folder").value_or(""); }
+  void crash_if_told(const char* file) {
+    if (std::filesystem::exists(folder() / file)) std::raise(SIGKILL);
+  }
 
   std::atomic<uint64_t> count_{0};
 };
 
+class BuggyConcurrent : public Buggy {
+ public:
+  static constexpr raftcs_sm::Type kType{
+      .id = "org.test.concurrent",
+      .flags = RAFTCS_SM_OWN_DIRECTORY | RAFTCS_SM_CONCURRENT_SNAPSHOT};
+
+  std::unique_ptr<Checkpoint> begin_checkpoint() override {
+    struct Count : Checkpoint {
+      Count(BuggyConcurrent& of, uint64_t count) : engine(of), value(count) {}
+      void write(const std::string& target) override {
+        engine.crash_if_told("write");
+        std::ofstream(target + "/count") << value;
+      }
+      BuggyConcurrent& engine;
+      uint64_t value;
+    };
+    return std::make_unique<Count>(*this, count_);
+  }
+};
+
 }  // namespace
 
-RAFTCS_PLUGIN("buggy", "1.0.0", "raftcs", "MIT", Buggy)
+RAFTCS_PLUGIN("buggy", "1.0.0", "raftcs", "MIT", Buggy, BuggyConcurrent)

@@ -73,6 +73,44 @@ class Crashes(BuggyTest):
         self.assertEqual(cluster.ask('count'), b'1')
 
 
+class CrashesOutsideCommands(BuggyTest):
+    def check(self, service, function, place):
+        cluster = self.start(1, *IN_PROCESS, f'services.concurrent.folder={self.subfolder()}')
+        node = cluster.servers[1]
+        client = cluster.connect()
+        self.assertEqual(client.submit(service, b'add').data, b'1')
+        node.kill()
+        bug = (self.folder if service == 'buggy' else self.other) / function
+        bug.touch()
+        for _ in range(2):
+            node.launch()
+            wait_until(lambda: cluster.cli('snapshot') and not node.running(), 'a crash')
+        node.start()
+        wait_until(lambda: cluster.cli('snapshot') and 'until this member is restarted' in node.text(),
+                   'the refusal')
+        node.says(f'was running {place}, 2 times in a row')
+        cluster.must('kv', 'put', 'other', 'services work')
+        bug.unlink()
+        node.kill()
+        node.start()
+        self.assertEqual(cluster.connect().submit(service, b'add').data, b'2')
+        cluster.must('snapshot')
+        cluster.must('status', '--check')
+
+    def subfolder(self):
+        self.other = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        return self.other
+
+    def test_begin(self):
+        self.check('buggy', 'begin', 'create')
+
+    def test_checkpoint(self):
+        self.check('buggy', 'checkpoint', 'a checkpoint')
+
+    def test_concurrent_checkpoint(self):
+        self.check('concurrent', 'write', 'a checkpoint')
+
+
 class LargeReplies(BuggyTest):
     def check(self, *settings):
         cluster = self.start(1, *settings)

@@ -53,3 +53,13 @@ if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   add_test(NAME capi_shortage_test COMMAND capi_shortage_test)
   set_tests_properties(capi_shortage_test PROPERTIES TIMEOUT 600)
 endif()
+
+if(TARGET raftcs)
+  add_executable(capi_direct_read_test direct_read_test.cpp)
+  target_include_directories(capi_direct_read_test PRIVATE ${PROJECT_SOURCE_DIR}/bindings/cpp)
+  target_link_libraries(capi_direct_read_test PRIVATE raftcs rcs_flags GTest::gtest_main
+                        Threads::Threads)
+  rcs_compile_quickly(capi_direct_read_test)
+  add_test(NAME capi_direct_read_test COMMAND capi_direct_read_test)
+  set_tests_properties(capi_direct_read_test PROPERTIES TIMEOUT 600)
+endif()

@@ -69,6 +69,7 @@ NOT_BEFORE_SERVING = 'a whole node asks its core for that only when it serves: a
 # These bugs need a rare combination of faults, so their campaigns set it in every seed.
 WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
 LEASES = 'leases=1 clock_jumps=0 skewed_clocks=0 tables=0'
+READS = 'engines=1 direct_reads=1 services=1 tables=0'
 FOCUS = {
     'X11-ignored': 'nodes=1 witness=0 tables=2 window=8 tiny_limits=1 pressure=0 takeovers=0 '
                    f'indexes=0 imports=0 {WHOLE_DISKS}',
@@ -80,6 +81,9 @@ FOCUS = {
     **dict.fromkeys(('T20', 'T21', 'T22', 'T23', 'T24'),
                     'tables=1 indexes=1 code_changes=1 nodes=3 imports=0'),
     **dict.fromkeys(('OD-02', 'OD-03'), 'engines=1 services=1 tables=0 apart_work=500'),
+    **dict.fromkeys(('DR-01', 'DR-02-ticket', 'DR-03', 'DR-03-replay', 'DR-04', 'DR-05', 'DR-06'),
+                    READS),
+    **dict.fromkeys(('DR-02', 'DR-02-lease'), f'{READS} {LEASES}'),
     **dict.fromkeys(('LS-01', 'LS-02', 'LS-03', 'LS-04'), LEASES),
     'LS-05': f'{LEASES} nodes=5 witness=0 delay_mean_ns=2000000 disk_mean_ns=1000000 '
              'election_ms=500 loss=0',
@@ -214,6 +218,28 @@ MUTANTS = [
     Mutant('LS-04', 'a lease is shortened only when that is committed', [unit('*LS_04*')], 'M'),
     Mutant('LS-05', 'the wait ends when a leader resigns that has committed nothing',
            [unit('*LS_05*')], 'L'),
+    Mutant('DR-01', "a direct read checks only the node's applied index",
+           [('unit_server', '*DR_01*')], ''),
+    Mutant('DR-02', 'a direct read under a lease needs only the applied index',
+           [('unit_server', '*DR_02_ALease*')], ''),
+    Mutant('DR-02-lease', 'a direct read trusts a lease that has ended',
+           [('unit_server', '*DR_02_ALease*')], ''),
+    Mutant('DR-02-ticket', 'a barrier takes the read index of an earlier one',
+           [('unit_server', '*DR_02_ABarrier*')], ''),
+    Mutant('DR-03', 'the result of a replaced instance counts',
+           [('unit_server', '*DR_03_TheResult*')], ''),
+    Mutant('DR-03-replay', 'an instance is read while it replays',
+           [('unit_server', '*DR_03_AReplay*')], ''),
+    Mutant('DR-04', 'a diverged replica is read',
+           [('unit_server', '*DR_04*')], ''),
+    Mutant('DR-05', 'a skip and a direct read ignore each other',
+           [('unit_server', '*DR_05*')], ''),
+    Mutant('DR-06', 'a read does not wait for the running command',
+           [('unit_server', '*DR_06*')], ''),
+    Mutant('TD-01', 'a command does not wait for the time of day',
+           [('unit_server', '*TD_01*')], ''),
+    Mutant('TD-02', "the time of day follows a leader's clock that is ahead",
+           [('unit_server', '*TD_02*')], ''),
     Mutant('SE-01', 'cached replies are not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-02', 'last activity is not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-05', 'duplicates run', [('unit_rsm', 'Commands.*')], ''),

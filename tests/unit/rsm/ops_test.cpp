@@ -39,6 +39,7 @@ std::vector<Op> all_kinds() {
           SetMemoryBudget{{1, 2, 3}},
           SetKeyRetention{ServiceNum(2), 1000},
           ReleaseReplies{{{SessionNum(3), RequestId(300)}}},
+          SetTimeOfDay{{-5, 1'800'000'000'000}},
           NoteWriter{SessionNum(3), ServiceNum(1), "kv"},
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},

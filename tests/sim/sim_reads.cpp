@@ -127,12 +127,13 @@ void SimReads::begin(SimNode& n, const Request& request) {
   if (status == RAFTCS_ERR_BUSY) cluster_.hit("a direct read was not current");
   if (status != RAFTCS_OK) return;
   if (needed->is_by_lease) cluster_.hit("a direct read was under a lease");
-  later(n, [this, &n, request, permit] { run(n, request, permit); });
+  const EngineReading earlier = boards_[n.id].latest[permit.service];
+  later(n, [=, this, &n] { run(n, request, permit, earlier); });
 }
 
-void SimReads::run(SimNode& n, const Request& request, const server::ReadPermit& permit) {
+void SimReads::run(SimNode& n, const Request& request, const server::ReadPermit& permit,
+                   const EngineReading& earlier) {
   Seen seen{permit.service, {}};
-  const EngineReading earlier = boards_[n.id].latest[permit.service];
   const bool fails = cluster_.faulty_ && random_.chance(0.002);
   const server::ReadOutcome outcome = permit.instance->read(
       [&](void* sm, const raftcs_query_t& query) -> raftcs_status_t {
@@ -175,8 +176,8 @@ void SimReads::check(SimNode& n, const Request& request, const Seen& seen,
                                               : "a direct read succeeded");
   if (reading.commands < cluster_.model_.commands_through(seen.service, request.must_see))
     cluster_.fail(who + " lacks a command up to index " + to_string(request.must_see));
-  if (reading.commands < earlier.commands || reading.unix_ms < earlier.unix_ms)
-    cluster_.fail(who + " went back");
+  if (reading.commands < earlier.commands) cluster_.fail(who + " saw an earlier state");
+  if (reading.unix_ms < earlier.unix_ms) cluster_.fail(who + " saw an earlier time of day");
   if (reading.unix_ms > true_unix_ms(cluster_.now_) + kTimeErrorMaxMs)
     cluster_.fail(who + " saw a time of day that is ahead");
   if (reading.unix_ms != 0) cluster_.hit("a direct read saw the time of day");

@@ -53,7 +53,9 @@ class SimReads {
   Index committed_at(Mono at) const;
   void add_barrier(SimNode& n, const Request& request);
   void begin(SimNode& n, const Request& request);
-  void run(SimNode& n, const Request& request, const server::ReadPermit& permit);
+  // `earlier`: the result of the reads that had ended when this one began.
+  void run(SimNode& n, const Request& request, const server::ReadPermit& permit,
+           const EngineReading& earlier);
   void check(SimNode& n, const Request& request, const Seen& seen, const EngineReading& earlier);
   void later(SimNode& n, std::function<void()> what);
 

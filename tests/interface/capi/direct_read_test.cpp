@@ -104,7 +104,7 @@ class DirectRead : public testing::Test {
       };
       raftcs_call_options_t options{};
       options.struct_size = sizeof options;
-      return raftcs::detail::read<Tally>(server, "tally", options, read);
+      return raftcs::detail::read<Tally>(server, "tally", options, 0, read);
     });
     running.wait();
     return status;

@@ -5,81 +5,122 @@
 // every complaint begins with "file:line".
 #include <toml++/toml.h>
 
-#include <sstream>
+#include <algorithm>
+#include <set>
 
 #include "config/settings.hpp"
 #include "config/text_file.hpp"
 #include "raftcs_detail/byte_order_mark.hpp"
+#include "raftcs_detail/toml_depth.hpp"
 
 namespace raftcs::config {
 namespace {
 
-// A scalar, or a flat array of scalars, as the text that Config::set takes.
-bool to_text(const toml::node& node, std::string* out) {
-  if (auto s = node.as_string()) {
-    *out = s->get();
-  } else if (auto i = node.as_integer()) {
-    *out = std::to_string(i->get());
-  } else if (auto b = node.as_boolean()) {
-    *out = b->get() ? "true" : "false";
-  } else if (auto list = node.as_array()) {
-    for (const toml::node& item : *list) {
-      std::string one;
-      if (item.is_array() || !to_text(item, &one)) return false;
-      *out += (out->empty() ? "" : ",") + one;
+class TomlReader {
+ public:
+  TomlReader(const std::string& path, std::string_view text, Config& config)
+      : path_(path), config_(config) {
+    // The parser's columns count characters, so each keeps only its first byte.
+    for (const char c : raftcs::detail::without_utf8_mark(text)) {
+      if ((c & 0xc0) != 0x80) characters_ += c;
+      if (c == '\n') line_starts_.push_back(characters_.size());
     }
-  } else {
-    return false;
   }
-  return true;
-}
 
-std::string place(const std::string& path, const toml::source_region& source) {
-  return path + ":" + std::to_string(source.begin.line);
-}
+  Status read(const toml::table& table) {
+    const size_t prefix_size = name_.size();
+    for (const auto& [key, node] : table) {
+      name_.resize(prefix_size);
+      name_ += key.str();
+      if (is_group(node)) {
+        name_ += '.';
+        RCS_TRY(read(*node.as_table()));
+      } else {
+        RCS_TRY(set(node).with_context(path_ + ":" + std::to_string(node.source().begin.line)));
+      }
+    }
+    return {};
+  }
 
-struct Found {
-  std::string name;
-  const toml::node* node;
+ private:
+  // In a service's table, `options = {a = 1}` is a value, and not the service `NAME.options`.
+  bool is_group(const toml::node& node) const {
+    if (!node.is_table() || find(name_) != nullptr) return false;
+    return !node.as_table()->is_inline() || !is_of_service() || std::ranges::count(name_, '.') == 1;
+  }
+  bool is_of_service() const { return name_.starts_with("services."); }
+
+  Status set(const toml::node& node) {
+    if (!seen_.insert(name_).second) return refuse("it is set twice; remove one of them");
+    RCS_ASSIGN(value, node.is_array() ? list_text(*node.as_array()) : scalar_text(node));
+    return config_.set(name_, value);
+  }
+
+  // The node's own lists ignore how items are grouped. A service may count them.
+  Result<std::string> list_text(const toml::array& list) const {
+    std::string text;
+    for (size_t i = 0; i < list.size(); ++i) {
+      RCS_ASSIGN(item, scalar_text(list[i]));
+      if (is_of_service() && (item.contains(',') || (item.empty() && list.size() == 1))) {
+        return refuse("a list is joined with commas, which would lose item " +
+                      std::to_string(i + 1) + " because it " +
+                      (item.empty() ? "is empty and alone" : "has a comma") +
+                      "; write the whole value as one string");
+      }
+      text += (i == 0 ? "" : ",") + item;
+    }
+    return text;
+  }
+
+  Result<std::string> scalar_text(const toml::node& node) const {
+    if (node.is_table() || node.is_array())
+      return refuse("a value cannot be a table or a nested list; write it as a string");
+    if (node.is_string()) return node.as_string()->get();
+    if (node.is_integer()) return std::to_string(node.as_integer()->get());
+    if (node.is_boolean()) return std::string(node.as_boolean()->get() ? "true" : "false");
+    // A float, date or time stays as it was written: printing it would turn 1.10 into 1.1.
+    const toml::source_region& source = node.source();
+    std::string text = characters_.substr(offset_of(source.begin),
+                                          offset_of(source.end) - offset_of(source.begin));
+    std::erase(text, '_');
+    return text;
+  }
+
+  size_t offset_of(toml::source_position position) const {
+    return line_starts_.at(position.line - 1) + position.column - 1;
+  }
+  Status refuse(const std::string& reason) const {
+    return {RAFTCS_ERR_INVALID_ARGUMENT, name_ + ": " + reason};
+  }
+
+  const std::string& path_;
+  Config& config_;
+  std::string characters_;
+  std::vector<size_t> line_starts_{0};
+  std::string name_;  // of the current setting
+  std::set<std::string> seen_;
 };
-
-// Depth is bounded by the parser's own limit on nested tables.
-void collect(const toml::table& table, const std::string& prefix, std::vector<Found>* out) {
-  for (const auto& [key, node] : table) {
-    std::string name =
-        prefix.empty() ? std::string(key.str()) : prefix + "." + std::string(key.str());
-    if (auto inner = node.as_table()) {
-      collect(*inner, name, out);
-    } else {
-      out->push_back({std::move(name), &node});
-    }
-  }
-}
 
 }  // namespace
 
 Status Config::load_file(const std::string& path) {
   RCS_ASSIGN(text, read_file(path));
+  const auto malformed = [&](size_t line, std::string_view reason) {
+    return Status(RAFTCS_ERR_MALFORMED,
+                  path + ":" + std::to_string(line) + ": " + std::string(reason));
+  };
   if (raftcs::detail::has_utf16_mark(text))
-    return {RAFTCS_ERR_MALFORMED, path + ":1: the file is UTF-16: save it as UTF-8"};
+    return malformed(1, "the file is UTF-16: save it as UTF-8");
+  if (const auto line = raftcs::detail::toml_line_too_deep(text))
+    return malformed(*line, raftcs::detail::kTomlTooDeep);
   toml::table parsed;
   try {
     parsed = toml::parse(std::string_view(text));
   } catch (const toml::parse_error& e) {
-    return {RAFTCS_ERR_MALFORMED, place(path, e.source()) + ": " + std::string(e.description())};
+    return malformed(e.source().begin.line, e.description());
   }
-  std::vector<Found> found;
-  collect(parsed, "", &found);
   Config next = *this;
-  for (const Found& f : found) {
-    std::string where = place(path, f.node->source()), value;
-    if (!to_text(*f.node, &value)) {
-      return {
-          RAFTCS_ERR_INVALID_ARGUMENT,
-          where + ": " + f.name + ": a string, a whole number, true, false or a list is expected"};
-    }
-    RCS_TRY(next.set(f.name, value).with_context(where));
-  }
+  RCS_TRY(TomlReader(path, text, next).read(parsed));
   *this = std::move(next);
   return {};
 }

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "raftcs_detail/byte_order_mark.hpp"
+#include "raftcs_detail/toml_depth.hpp"
 
 namespace gateway {
 
@@ -53,6 +54,8 @@ void SettingsFile::fail(const std::string& reason) const {
 std::vector<CLI::ConfigItem> SettingsFile::parse(std::string text) const {
   if (text.find('\0') != std::string::npos) fail("the file is not UTF-8 text; save it as UTF-8");
   text = std::string(raftcs::detail::without_utf8_mark(text));
+  if (const auto line = raftcs::detail::toml_line_too_deep(text))
+    fail("line " + std::to_string(*line) + ": " + raftcs::detail::kTomlTooDeep);
   std::vector<CLI::ConfigItem> settings;
   try {
     flatten_table(toml::parse(text), "", settings);

@@ -64,9 +64,10 @@ class SettingsTest(unittest.TestCase):
                              ('# settings\rtokens = "FILE"\r', 'line 1'),
                              ('tokens = "FILE"\n[gateway]\ntokens = "b"', 'set twice'),
                              ('tokens = {}', 'must be a string'),
+                             ('[' + 'a.' * 50_000 + 'a]', 'line 1: a name or value is nested'),
                              ('tokens = []', 'empty'), ('tokens = ""', 'empty'),
                              ('tokens =', 'line 1')):
-            with self.subTest(text):
+            with self.subTest(text[:80]):
                 self.assert_does_not_start(reason, *self.config(text))
         self.assert_does_not_start('UTF-8', *self.config('tokens = "FILE"', 'utf-16'))
 

@@ -305,6 +305,84 @@ TEST(SettingsFile, ErrorsNameTheLine) {
   expect_error("client.name='x'\n[raft\n", RAFTCS_ERR_MALFORMED, "2", "");
 }
 
+TEST(SettingsFile, EveryTypeOfValueReachesAService) {
+  const std::pair<std::string, std::string> values[] = {
+      {"9.9", "9.9"},
+      {"1.10", "1.10"},
+      {"-1_000.0e-3", "-1000.0e-3"},
+      {"0.12345678901234567890123", "0.12345678901234567890123"},
+      {"-inf", "-inf"},
+      {"nan", "nan"},
+      {"0x1_0", "16"},
+      {"true", "true"},
+      {"'1_0, 2'", "1_0, 2"},
+      {"2027-01-08", "2027-01-08"},
+      {"07:30:00.50", "07:30:00.50"},
+      {"2027-01-08 07:30:00", "2027-01-08 07:30:00"},
+      {"2027-01-08T07:30:00+01:00", "2027-01-08T07:30:00+01:00"},
+      {"[]", ""},
+      {"['', '', 'lz4']", ",,lz4"},
+      {"['lz4', '']", "lz4,"},
+      {"['\xc3\xbc', 2.50,\t2027-01-08 , # \xc3\xbc\n 1e3]", "\xc3\xbc,2.50,2027-01-08,1e3"}};
+  for (const auto& [written, expected] : values) {
+    for (const char* before : {"", "\xef\xbb\xbf", "client.name = '''\xc3\xbc\r\n'''\r\n"}) {
+      for (const char* after : {"", "\n", "\r\n", " ", " # a comment", "#\n"}) {
+        File f(before + ("services.store.key = " + written) + after);
+        Config c;
+        const Status s = c.load_file(f.path());
+        EXPECT_TRUE(s.is_ok()) << s.text();
+        EXPECT_EQ(c.text("services.store.key"), expected) << before << written << after;
+      }
+    }
+  }
+}
+
+TEST(SettingsFile, AValueWithoutAFaithfulTextIsRefused) {
+  const std::pair<std::string, std::string> values[] = {
+      {"['a', 'b,c']", "item 2 because it has a comma"},
+      {"['']", "item 1 because it is empty"},
+      {"[[1], [2]]", "nested list"},
+      {"[{a = 1}]", "table"},
+      {"{a = 1}", "table"},
+      {"{}", "table"}};
+  for (const auto& [written, reason] : values)
+    expect_error("[services.store]\nkey = " + written, RAFTCS_ERR_INVALID_ARGUMENT, "2", reason);
+  expect_error("raft.heartbeat_ms = {}", RAFTCS_ERR_INVALID_ARGUMENT, "1", "table");
+  expect_error("raft.heartbeat_ms = 1\n'raft.heartbeat_ms' = 2", RAFTCS_ERR_INVALID_ARGUMENT, "2",
+               "set twice");
+  File f("services = {store = {key = 1.0}}\nclient.endpoints = ['a:1,b:2', 'c:3']");
+  Config c;
+  ASSERT_TRUE(c.load_file(f.path()).is_ok());
+  EXPECT_EQ(c.text("services.store.key"), "1.0");
+}
+
+std::string repeated(const std::string& text, int count) {
+  std::string all;
+  for (int i = 0; i < count; ++i) all += text;
+  return all;
+}
+
+TEST(SettingsFile, DeepNestingIsRefusedBeforeItOverflowsTheStack) {
+  const std::string name = repeated("a.", 50'000) + "a";
+  const std::string nested = repeated("{" + repeated("a.", 150) + "a = [", 120);
+  for (const std::string& deep :
+       {"[" + name + "]", "[[" + name + "]]", name + " = 1", "b = {" + name + " = 1}",
+        repeated("'#' . \"]\".", 25'000) + "a = 1", "b = " + nested + repeated("]}", 120)}) {
+    for (const char* before : {"# it's", R"(c = "\"")", R"(c = '\')", R"(c = """a"""")", "c = ''"})
+      expect_error(before + ("\n" + deep), RAFTCS_ERR_MALFORMED, "2", "200 levels");
+  }
+}
+
+TEST(SettingsFile, DotsInValuesAndCommentsAreNotNesting) {
+  const std::string dots = repeated(".[{", 300);
+  File f("# " + dots + "\n[services." + repeated("a.", 63) + "a]\nb = \"\\\"" + dots +
+         "\"\nc = '''\n'" + dots + "'''\nd = [" + repeated("1.5, ", 300) + "]");
+  Config c;
+  const Status s = c.load_file(f.path());
+  ASSERT_TRUE(s.is_ok()) << s.text();
+  EXPECT_EQ(c.services().begin()->second.at("c"), "'" + dots);
+}
+
 TEST(SettingsFile, EditorsOfWindowsMayHaveSavedIt) {
   const std::string text = "[client]\r\nname = 'M\xc3\xbcller'\r\nendpoints = ' a:1 '\r\n";
   for (const char* mark : {"", "\xef\xbb\xbf"}) {

@@ -18,6 +18,7 @@
 #include "raftcs_plugin.h"
 
 enum { kKeyBytes = 200, kNumberBytes = 24, kTimeDigits = 19 };
+enum { kCopyBytesPerCommit = 4 << 20, kRowOverheadBytes = 16 };
 enum { kMalformed = 1, kNotFound = 2 };
 
 /* The first byte of a row's key. A timer's continues with its time, its ticket and its session. */
@@ -267,11 +268,12 @@ static raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
 
 /* --- the directory and its checkpoints ------------------------------------------------------- */
 
-/* MDB_NOTLS, because the host calls from changing threads. */
+/* MDB_NOTLS, because the host calls from changing threads. The map limits the database's size, and
+ * takes only address space. */
 static raftcs_status_t open_store(store_t* store, const char* directory, unsigned flags) {
   work_t work = {NULL, 0, mdb_env_create(&store->env)};
   if (work.error != 0) return status_of(work.error);
-  work.error = mdb_env_set_mapsize(store->env, (size_t)1 << 30);
+  work.error = mdb_env_set_mapsize(store->env, (size_t)64 << 30);
   if (work.error == 0)
     work.error = mdb_env_open(store->env, directory, flags | MDB_NOSYNC | MDB_NOTLS, 0600);
   if (work.error == 0) work = begin(store, 0);
@@ -321,8 +323,16 @@ static raftcs_status_t write_checkpoint(void* sm, void* snapshot, const char* di
   if (status != RAFTCS_OK) return status;
   work_t work = begin(&copy, 0);
   if (work.error == 0) work.error = mdb_cursor_open(snapshot, ((store_t*)sm)->rows, &cursor);
-  while (work.error == 0 && (work.error = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0)
+  size_t uncommitted_bytes = 0;
+  while (work.error == 0 && (work.error = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
     work.error = mdb_put(work.txn, copy.rows, &key, &value, MDB_APPEND);
+    uncommitted_bytes += key.mv_size + value.mv_size + kRowOverheadBytes;
+    if (work.error != 0 || uncommitted_bytes < kCopyBytesPerCommit) continue;
+    /* A transaction keeps the pages that it has written on the heap. */
+    const int error = mdb_txn_commit(work.txn);
+    work = error == 0 ? begin(&copy, 0) : (work_t){NULL, copy.rows, error};
+    uncommitted_bytes = 0;
+  }
   if (work.error == MDB_NOTFOUND) work.error = 0;
   if (cursor != NULL) mdb_cursor_close(cursor);
   status = finish(&work);

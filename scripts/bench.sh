@@ -14,7 +14,7 @@
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh store [ROWS [KEY_PADDING_BYTES]]    the memory of tables, without a node
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
-#   scripts/bench.sh engine DIR [--megabytes N...]    a store on RocksDB; see its --help
+#   scripts/bench.sh engine DIR [--only PART...]    a server and a store on RocksDB; see its --help
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
 # Debian's packages.
@@ -85,8 +85,8 @@ elif [ "${1-}" = scan ]; then
 elif [ "${1-}" = engine ]; then
   shift
   program=engine/run.py
-  targets=(engine_timed bench_engine bench_engine_craft)
-  packages=(librocksdb-dev libraft-dev libuv1-dev iproute2 python3)
+  targets=(engine_timed bench_engine bench_engine_craft bench_engine_server)
+  packages=(librocksdb-dev libraft-dev libuv1-dev redis-tools iproute2 python3)
 elif [ "${1-}" = embedded ]; then
   shift
   program=embedded

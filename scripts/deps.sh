@@ -24,6 +24,7 @@ full_packages=(
   systemd-container adduser  # the Debian packages are installed in a container
   doxygen  # the C reference
   librocksdb-dev liblmdb-dev  # services with a storage engine of their own
+  redis-tools  # the clients of the example server on RocksDB
   meson  # a project that links the installed library
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone

@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
+from bench.engine.server import measure_server
 from cluster.engines.stores import StoreCluster
 from rig import support
 from rig.support import wait_until
@@ -281,15 +282,24 @@ def print_table(columns: dict[str, Column]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('folder', metavar='DIR', type=Path, help='on a real disk')
+    parts = ('server', 'rates', 'sizes')
+    parser.add_argument('--only', nargs='+', choices=parts, default=parts)
+    parser.add_argument('--rounds', type=int, default=5, help='of the server')
+    parser.add_argument('--requests', type=int, default=30_000,
+                        help='GETs in each round of the server; it has four times as many SETs')
+    parser.add_argument('--library', metavar='BUILD', type=Path,
+                        help='the server with queries uses this build, such as one of 0.9')
     parser.add_argument('--megabytes', type=int, nargs='*', default=[250, 2500],
                         help='the sizes of the values, together')
-    parser.add_argument('--seconds', type=float, default=5, help='of each rate; 0: leave them out')
+    parser.add_argument('--seconds', type=float, default=5, help='of each rate')
     parser.add_argument('--join-seconds', type=float, default=150,
                         help='the time that a new member gets to catch up')
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
     tempfile.tempdir = str(options.folder.resolve())
-    if options.seconds > 0:
+    if 'server' in options.only:
+        print_table(measure_server(options.rounds, options.requests, options.library))
+    if 'rates' in options.only:
         print_table({
             'raftcs': measure_rates(lambda c, s: start_raftcs(c, s, 'logged'), options.seconds),
             'raftcs, early replies':
@@ -297,7 +307,7 @@ def main() -> None:
             'C raft': measure_rates(start_craft, options.seconds)})
     columns = {}
     try:
-        for size in options.megabytes:
+        for size in options.megabytes if 'sizes' in options.only else ():
             columns[f'{size:,} MB'] = measure_size(size, options.join_seconds)
     finally:  # a failure at one size keeps the results of the others
         if columns:

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """examples/rocksdb loses no acknowledged command and applies none twice: through kills, transfers
 and a flipped bit. test_disks.py adds power cuts and a full disk."""
+import glob
 import os
 import signal
 import unittest
@@ -54,6 +55,20 @@ class Isolated(StoreTest):
             await_rounds(24)
         c.check(1, 2, 3, 4)
         c.servers[4].says('received the snapshot')
+
+    def test_the_tables_of_ascending_keys_are_merged(self):
+        c = self.cluster(1)
+        c.found()
+        for number in range(16):
+            c.call(f'put key-{number:02} value')
+            c.snapshot()
+
+        def open_tables():
+            links = [os.path.realpath(path) for process in c.processes(1)
+                     for path in glob.glob(f'/proc/{process}/fd/*')]
+            return len({link for link in links if '.sst' in link})
+
+        wait_until(lambda: 1 <= open_tables() <= 8, 'a compaction', 20)
 
     def flip_a_bit(self, c, node):
         """In a table of the stopped node's checkpoint. Its size and time stay, as after bit rot."""

@@ -11,12 +11,15 @@ EXAMPLE = Path(ROOT, 'examples/rocksdb')
 
 class StorageEngines(Page):
     def shell(self, script: str) -> list[str]:
-        """The lines that it prints. It gets free ports, and `raftcs dev` is stopped at its end."""
+        """The lines that it prints. It gets free ports, and its servers are stopped at its end."""
         self.write('raftcs.pc', 'Name: raftcs\nDescription: built\nVersion: 0\n'
-                   f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include\n')
+                   f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -I{ROOT}/bindings/cpp\n')
         free = set(cluster.free_ports(100))
-        first = min(port for port in free if free.issuperset(range(port, port + 10)))
-        script = re.sub(r'\b7001\b', str(first), script).replace(' &\n', ' >dev.log 2>&1 &\n')
+        first = min(port for port in free
+                    if port % 10 == 1 and free.issuperset(range(port, port + 30)))
+        tens = {'700': first // 10, '710': first // 10 + 1, '638': first // 10 + 2}
+        script = re.sub(r'\b(700|710|638)(?=\d\b|\$1)', lambda found: str(tens[found[1]]), script)
+        script = script.replace(' &\n', ' >>dev.log 2>&1 &\n')
         # On a pipe, a reply has no newline.
         script = re.sub(r'^(raftcs call[^#\n]*)', r'\1; echo ', script, flags=re.M)
         variables = {**self.environment(), 'PKG_CONFIG_PATH': self.folder}
@@ -38,13 +41,18 @@ class StorageEngines(Page):
     def test_the_example_as_a_plugin(self) -> None:
         self.assertEqual(self.example('As a plugin')[-3:], ['blue', '1', '1'])
 
-    def test_the_example_embedded(self) -> None:
-        printed = self.example('Embedded')
-        self.assertEqual([line for line in printed if line.startswith('ok')], ['ok 1', 'ok 2'])
+    def test_the_example_as_a_server(self) -> None:
+        printed = self.example('As a server')
+        self.assertEqual(printed[:6], ['PONG', 'PONG', 'PONG', 'OK', 'blue', '1'])
+        self.assertEqual(sum('requests per second' in line for line in printed), 3)
 
     def test_the_example_is_short(self) -> None:
-        lines = sum(len(path.read_text('utf-8').splitlines()) for path in EXAMPLE.glob('*.?pp'))
-        self.assertLessEqual(lines, 200)
+        def lines(pattern: str) -> int:
+            return sum(len(path.read_text('utf-8').splitlines()) for path in EXAMPLE.glob(pattern))
+
+        self.assertLessEqual(lines('*.?pp'), 200)
+        self.assertLessEqual(lines('server/keyspace.hpp'), 210)
+        self.assertLessEqual(lines('server/*.?pp') - lines('server/keyspace.hpp'), 420)
 
 
 if __name__ == '__main__':

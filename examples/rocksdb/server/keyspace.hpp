@@ -14,11 +14,11 @@
 
 class Keyspace : public Engine {
  public:
-  static constexpr raftcs_sm::Type kType{
-      .id = "org.example.keyspace",
-      .flags = RAFTCS_SM_OWN_DIRECTORY | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_EARLY_REPLIES |
-               RAFTCS_SM_TIME_OF_DAY,
-      .timers = true};
+  static constexpr raftcs_sm::Type kType{.id = "org.example.keyspace",
+                                         .flags = RAFTCS_SM_OWN_DIRECTORY |
+                                                  RAFTCS_SM_CONCURRENT_QUERY |
+                                                  RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_TIME_OF_DAY,
+                                         .timers = true};
 
   void begin() override {
     Engine::begin();

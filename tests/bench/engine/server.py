@@ -58,11 +58,15 @@ def time_local_reads(c: ServerCluster) -> list[float]:
 
 
 def start(stack: contextlib.ExitStack, form: str, library: Optional[Path]) -> ServerCluster:
-    earlier = ['env', f'LD_LIBRARY_PATH={library}'] if library and form == 'queries' else []
+    other = (library / 'libraftcs.so').resolve(True) if library and form == 'queries' else None
+    preload = ['env', f'LD_PRELOAD={other}'] if other else []
     nodes = (1,) if form == 'alone' else (1, 2, 3)
-    c: ServerCluster = stack.enter_context(ServerCluster(len(nodes), [*earlier, PROGRAM, form]))
+    c: ServerCluster = stack.enter_context(ServerCluster(len(nodes), [*preload, PROGRAM, form]))
     c.settings = []  # the defaults
     c.found(nodes)
+    if other:
+        maps = Path(f'/proc/{c.servers[1].process.pid}/maps').read_text()
+        assert set(re.findall(r'/\S*/libraftcs\.so\S*', maps)) == {str(other)}
     with contextlib.closing(Connection(c.port[1])) as connection:
         for first in range(0, KEYS, 500):
             replies = connection.pipeline(*[('SET', f'key:{key:012}', 'x' * VALUE_BYTES)

@@ -1,8 +1,8 @@
 /* lmdb_heap_test.c: the LMDB store writes a checkpoint of 64 MB with a heap of 32 MiB. */
-#include "lmdb_store.c" /* NOLINT(bugprone-suspicious-include): its functions are static */
-
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include "lmdb_store.c" /* NOLINT(bugprone-suspicious-include): its functions are static */
 
 enum { kRows = 4000, kValueBytes = 16000 };
 
@@ -18,9 +18,9 @@ static row_key_t numbered(uint64_t number) {
 }
 
 static void remove_store(const char* directory) {
-  need(chdir(directory) == 0 && unlink("data.mdb") == 0 && chdir("..") == 0 &&
-           rmdir(directory) == 0,
-       "removing a store");
+  need(
+      chdir(directory) == 0 && unlink("data.mdb") == 0 && chdir("..") == 0 && rmdir(directory) == 0,
+      "removing a store");
 }
 
 int main(void) {

@@ -1,4 +1,5 @@
 /* lmdb_heap_test.c: the LMDB store writes a checkpoint of 64 MB with a heap of 32 MiB. */
+#define _POSIX_C_SOURCE 200809L
 #include <sys/resource.h>
 #include <unistd.h>
 

@@ -125,6 +125,8 @@ RAFTCS_API void raftcs_error_destroy(raftcs_error_t *error);
  * walks. */
 
 RAFTCS_API raftcs_status_t raftcs_config_create(raftcs_config_t **out_config);
+RAFTCS_API raftcs_status_t raftcs_config_copy(const raftcs_config_t *config,
+                                              raftcs_config_t **out_copy);
 RAFTCS_API void raftcs_config_destroy(raftcs_config_t *config);
 /* [serial] UNKNOWN_OPTION: no such name (the error proposes the nearest). INVALID_ARGUMENT: the
  * value is not of the setting's type or range. */

@@ -162,13 +162,10 @@ class Config {
   // Without the servers of that variable.
   static Config defaults() { return Config(nullptr); }
   // The same settings, to change some of them.
-  Config(const Config& other) : Config(nullptr) {
-    raftcs_setting_t setting{};
-    setting.struct_size = sizeof setting;
-    for (uint32_t i = 0; raftcs_setting_at(i, &setting) == RAFTCS_OK; ++i) {
-      const std::string value = other.get(setting.name);
-      if (value != get(setting.name)) set(setting.name, value);
-    }
+  Config(const Config& other) {
+    raftcs_config_t* made = nullptr;
+    detail::check(raftcs_config_copy(other.handle(), &made));
+    handle_.reset(made);
   }
   Config(Config&& other) noexcept = default;
   Config& operator=(Config other) noexcept {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <memory>
 
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
@@ -281,6 +282,17 @@ raftcs_status_t raftcs_config_create(raftcs_config_t** out_config) {
   return guard([&]() -> raftcs_status_t {
     if (!out_config) return RAFTCS_ERR_INVALID_ARGUMENT;
     *out_config = new raftcs_config;
+    return RAFTCS_OK;
+  });
+}
+
+raftcs_status_t raftcs_config_copy(const raftcs_config_t* config, raftcs_config_t** out_copy) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(config)) return bad;
+    if (!out_copy) return RAFTCS_ERR_INVALID_ARGUMENT;
+    auto copy = std::make_unique<raftcs_config>();
+    copy->values = config->values;
+    *out_copy = copy.release();
     return RAFTCS_OK;
   });
 }

@@ -318,6 +318,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (None, (c_void_p,)),
     "raftcs_config_create":
         (c_int32, (POINTER(c_void_p),)),
+    "raftcs_config_copy":
+        (c_int32, (c_void_p, POINTER(c_void_p),)),
     "raftcs_config_destroy":
         (None, (c_void_p,)),
     "raftcs_config_set":
@@ -530,6 +532,7 @@ class Api:
     raftcs_error_text: Callable[..., Optional[bytes]]
     raftcs_error_destroy: Callable[..., None]
     raftcs_config_create: Callable[..., int]
+    raftcs_config_copy: Callable[..., int]
     raftcs_config_destroy: Callable[..., None]
     raftcs_config_set: Callable[..., int]
     raftcs_config_get: Callable[..., int]

@@ -60,7 +60,7 @@ def _written(name: str, value: Value) -> str:
         return str(value)
     if isinstance(value, Iterable) and not isinstance(value, (bytes, bytearray, memoryview)):
         return ",".join(str(item) for item in value)
-    raise TypeError(f"the value of {name} must be a str, a number, a bool or a list of str, not "
+    raise TypeError(f"the value of {name} must be a str, an int, a bool or a list of str, not "
                     f"{type(value).__name__}")
 
 

@@ -270,6 +270,7 @@ extern "C" {
     pub fn raftcs_error_text(_: *const c_void) -> *const c_char;
     pub fn raftcs_error_destroy(_: *mut c_void);
     pub fn raftcs_config_create(_: *mut *mut c_void) -> i32;
+    pub fn raftcs_config_copy(_: *const c_void, _: *mut *mut c_void) -> i32;
     pub fn raftcs_config_destroy(_: *mut c_void);
     pub fn raftcs_config_set(
         _: *mut c_void,

@@ -45,7 +45,9 @@ TEST(Library, SettingsAreChecked) {
 
 TEST(Library, ACopyOfSettingsHasAllOfThemAndIsChangedAlone) {
   Config first{{"client.endpoints", "tcp://h:1"}, {"client.name", "a, b"}, {"cluster.name", "x"}};
+  first.set("services.store.cache_mib", "64");
   Config copy = first;
+  EXPECT_EQ(copy.get("services.store.cache_mib"), "64");
   for (const char* name : {"client.endpoints", "client.name", "cluster.name", "server.id"})
     EXPECT_EQ(copy.get(name), first.get(name));
   copy.set("client.name", "c");

@@ -301,6 +301,10 @@ raftcs_status_t raftcs_config_create(raftcs_config_t** out) {
   *out = new raftcs_config;
   return RAFTCS_OK;
 }
+raftcs_status_t raftcs_config_copy(const raftcs_config_t* config, raftcs_config_t** out) {
+  *out = new raftcs_config(*config);
+  return RAFTCS_OK;
+}
 void raftcs_config_destroy(raftcs_config_t* config) { delete config; }
 raftcs_status_t raftcs_config_set(raftcs_config_t* config, const char* name, const char* value,
                                   raftcs_error_t** out_error) {

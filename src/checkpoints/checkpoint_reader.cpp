@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "checkpoints/directory_reader.hpp"
+#include "checkpoints/directory/directory_reader.hpp"
 
 namespace raftcs::files {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "checkpoints/copy.hpp"
+#include "checkpoints/pages/copy.hpp"
 
 namespace raftcs::files {
 

@@ -8,7 +8,7 @@
 #include <atomic>
 #include <memory>
 
-#include "checkpoints/store.hpp"
+#include "checkpoints/pages/store.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs::files {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "checkpoints/directory_copy.hpp"
+#include "checkpoints/directory/directory_copy.hpp"
 
 namespace raftcs::files {
 namespace {

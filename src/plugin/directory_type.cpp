@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/directory_reader.hpp"
-#include "checkpoints/directory_sealer.hpp"
+#include "checkpoints/directory/directory_reader.hpp"
+#include "checkpoints/directory/directory_sealer.hpp"
 #include "checkpoints/home.hpp"
 #include "plugin/files_type.hpp"
 #include "plugin/host_with.hpp"

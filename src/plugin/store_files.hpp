@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "checkpoints/store.hpp"
+#include "checkpoints/pages/store.hpp"
 #include "plugin/file_numbers.hpp"
 #include "raftcs_plugin.h"
 

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "server/core/state_files.hpp"
-#include "server/decoupled/files_sender.hpp"
+#include "server/transfers/files_sender.hpp"
 
 namespace raftcs::server {
 

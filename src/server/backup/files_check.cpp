@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "checkpoints/directory_manifest.hpp"
+#include "checkpoints/directory/directory_manifest.hpp"
 #include "server/core/state_files.hpp"
 #include "storage/record.hpp"
 #include "storage/snapshot_format.hpp"

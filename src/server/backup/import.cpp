@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "checkpoints/directory_sealer.hpp"
+#include "checkpoints/directory/directory_sealer.hpp"
 #include "plugin/descriptor.hpp"
 #include "server/backup/import_source.hpp"
 #include "server/backup/prefilled_directory.hpp"

@@ -131,7 +131,7 @@ struct ApplyMeasure {  // the state of a service, for who wants to drop it
   uint64_t token = 0;
   ServiceNum service;
 };
-struct ApplyFiles {  // state files that come from another member (decoupled/files_receiver.hpp)
+struct ApplyFiles {  // state files that come from another member (transfers/files_receiver.hpp)
   uint64_t round = 0;
   Index at;
   bool begins = false;
@@ -340,7 +340,7 @@ struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;
   ServiceNum service;
   Index at;
-  Bytes ask;  // checkpoints/copy.hpp; empty: the list
+  Bytes ask;  // checkpoints/pages/copy.hpp; empty: the list
   uint64_t bytes_max = 1 << 20;
   uint64_t manifest = 0;  // files::CheckpointId
 };

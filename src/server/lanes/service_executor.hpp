@@ -19,7 +19,7 @@
 #include "server/core/bounds.hpp"
 #include "server/core/digest_schedule.hpp"
 #include "server/core/service_jobs.hpp"
-#include "server/decoupled/files_receiver.hpp"
+#include "server/transfers/files_receiver.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "server/lanes/crash_guard.hpp"
 

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "server/core/node_state.hpp"
-#include "server/decoupled/file_transfers.hpp"
+#include "server/transfers/file_transfers.hpp"
 
 namespace raftcs::server {
 

@@ -1,7 +1,7 @@
 // files_scrubbing.hpp: scrubs the state files of decoupled services while they are in use.
 //
 // Reads slice by slice, within the scrub rate limit. This only detects corrupt pages; repair uses
-// the usual transfer from another member (decoupled/file_transfers.hpp). The node is unhealthy
+// the usual transfer from another member (transfers/file_transfers.hpp). The node is unhealthy
 // until the corrupt slice can be read again.
 #pragma once
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "server/decoupled/file_transfers.hpp"
+#include "server/transfers/file_transfers.hpp"
 #include "server/decoupled/replicas.hpp"
 #include "server/services/changes.hpp"
 #include "server/services/deployments.hpp"

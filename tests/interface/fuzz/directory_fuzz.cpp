@@ -3,7 +3,7 @@
 // Byte 0 says what the rest is: 0 a list, 1 a list that gets its digest, 2 a piece, 3 a manifest
 // that gets its checksum.
 #include "base/crc32c.hpp"
-#include "checkpoints/directory_copy.hpp"
+#include "checkpoints/directory/directory_copy.hpp"
 #include "support/sim_disk.hpp"
 #include "tests/interface/fuzz/fuzz.hpp"
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/directory_copy.hpp"
-#include "checkpoints/directory_sealer.hpp"
+#include "checkpoints/directory/directory_copy.hpp"
+#include "checkpoints/directory/directory_sealer.hpp"
 #include "tests/support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "checkpoints/repair.hpp"
-#include "checkpoints/view.hpp"
+#include "checkpoints/pages/repair.hpp"
+#include "checkpoints/pages/view.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {

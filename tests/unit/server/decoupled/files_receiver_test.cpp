@@ -1,9 +1,9 @@
 // files_receiver_test.cpp: writing state files that come from another member.
-#include "server/decoupled/files_receiver.hpp"
+#include "server/transfers/files_receiver.hpp"
 
 #include <gtest/gtest.h>
 
-#include "checkpoints/copy.hpp"
+#include "checkpoints/pages/copy.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "support/sim_disk.hpp"
 

@@ -1,9 +1,9 @@
 // files_sender_test.cpp: reading state files for other members.
-#include "server/decoupled/files_sender.hpp"
+#include "server/transfers/files_sender.hpp"
 
 #include <gtest/gtest.h>
 
-#include "checkpoints/copy.hpp"
+#include "checkpoints/pages/copy.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "support/sim_disk.hpp"
 

@@ -1,5 +1,5 @@
 // The window of a directory's transfer follows the time that a whole window takes.
-#include "server/decoupled/piece_window.hpp"
+#include "server/transfers/piece_window.hpp"
 
 #include <gtest/gtest.h>
 

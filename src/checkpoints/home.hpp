@@ -8,6 +8,7 @@
 #include <atomic>
 #include <memory>
 
+#include "checkpoints/file_list.hpp"
 #include "checkpoints/pages/store.hpp"
 #include "raftcs_plugin.h"
 
@@ -46,6 +47,10 @@ struct Home {
     return at;
   }
 };
+
+inline CheckpointKind kind_of_type(uint32_t flags) {
+  return (flags & RAFTCS_SM_OWN_DIRECTORY) != 0 ? CheckpointKind::directory : CheckpointKind::pages;
+}
 
 // Returns the host's Home, or null if the host has no directory for state files.
 inline Home* home_of(const raftcs_host_t* host) {

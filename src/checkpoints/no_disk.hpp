@@ -9,7 +9,7 @@
 
 namespace raftcs::files {
 
-class NoDisk final : public sys::FileSystem {
+class NoDisk : public sys::FileSystem {
  public:
   Result<std::unique_ptr<sys::File>> open(const std::string& path, sys::OpenMode) override {
     return none(path);

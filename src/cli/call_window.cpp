@@ -32,13 +32,6 @@ void CallWindow::query(const std::string& service, std::string_view query) {
   });
 }
 
-void CallWindow::admin(const std::string& endpoint, const std::string& verb,
-                       const std::string& args) {
-  start([&](raftcs::EventHandler done, const raftcs::CallOptions& options) {
-    session_.client().admin(verb, args, endpoint, std::move(done), options);
-  });
-}
-
 raftcs::Event CallWindow::take() {
   const std::shared_ptr<Call> call = std::move(calls_.front());
   calls_.pop_front();

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/call_limit.hpp"
+#include "raftcs_detail/call_limit.hpp"
 #include "tools/common/api.hpp"
 
 namespace tools {
@@ -23,7 +23,6 @@ class CallWindow {
   // These throw Failure if the library refuses the call.
   void submit(const std::string& service, std::string_view command);
   void query(const std::string& service, std::string_view query);
-  void admin(const std::string& endpoint, const std::string& verb, const std::string& args);
 
   raftcs::Event take();  // waits for the oldest call; requires !empty()
   void discard();        // waits for all calls, and continues with one at a time
@@ -38,7 +37,7 @@ class CallWindow {
   void start(const std::function<void(raftcs::EventHandler, const raftcs::CallOptions&)>& send);
 
   Session& session_;
-  CallLimit limit_;
+  raftcs::detail::CallLimit limit_;
   std::deque<std::shared_ptr<Call>> calls_;  // shared, because a handler may outlive this object
 };
 

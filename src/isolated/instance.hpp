@@ -38,7 +38,7 @@ class Instance {
     bool saves = false;          // the program can write a snapshot concurrently with calls
     bool has_queries = false;    // it answers batches of queries, and none concurrently
     bool has_files = false;      // state files (checkpoints/home.hpp)
-    bool has_directory = false;  // those files are its own directory
+    files::CheckpointKind kind = files::CheckpointKind::pages;  // of those files
   };
   Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,
            rsm::Supervision& supervision);

@@ -150,7 +150,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   made->about.has_queries =
       (told.calls & (wire::kHasQueries | wire::kHasBeside)) == wire::kHasQueries;
   made->about.has_files = (told.flags & kDiskFlags) != 0;
-  made->about.has_directory = (told.flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
+  made->about.kind = files::kind_of_type(told.flags);
   auto* const create = plugin::CreateSlots<Type, kTypesMax>::take(made.get());
   if (create == nullptr)
     return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process already has the maximum of " +

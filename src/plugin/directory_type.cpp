@@ -304,12 +304,14 @@ raftcs_status_t DirectoryInstance::write(Frozen& frozen, const raftcs_writer_t* 
   if (sealed.status().code() == RAFTCS_ERR_IO)
     give_up({RAFTCS_ERR_PLUGIN_FAILED, "its directory: " + sealed.status().text()});
   if (!sealed) return fail(sealed.status());
-  // An interrupted transfer is of no use to a replica that takes checkpoints again.
-  if (const Result<bool> has = place_.fs->exists(place_.root.incoming()); has && *has)
+  // An interrupted transfer is of no use to a replica that takes checkpoints again. But this
+  // instance may have been discarded for a new transfer during the syncs.
+  if (const Result<bool> has = place_.fs->exists(place_.root.incoming());
+      has && *has && progress()().is_ok())
     place_.root.discard(*place_.fs, place_.root.incoming());
   const Bytes reference = encode(
       DirectoryReference{files::id_of(frozen.index, sealed->list),
-                         files::bytes_before(sealed->list, UINT32_MAX, 0), sealed->copied_bytes()});
+                         files::bytes_of(sealed->list), sealed->copied_bytes()});
   return writer->write(writer, reference.data(), reference.size());
 }
 

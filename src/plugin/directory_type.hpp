@@ -9,7 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "checkpoints/checkpoint_reader.hpp"
+#include "checkpoints/file_list.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs::plugin {
@@ -21,7 +21,7 @@ Result<const raftcs_sm_type_t*> with_directory(const raftcs_sm_type_t* type);
 // The whole snapshot of such a type.
 struct DirectoryReference {
   files::CheckpointId id;
-  uint64_t bytes = 0;         // of all files
+  uint64_t bytes = 0;         // of all files, without holes
   uint64_t copied_bytes = 0;  // of those that are not linked, rounded up to KiB
 };
 Bytes encode(const DirectoryReference& reference);

@@ -1,7 +1,7 @@
 // scrub.cpp: see scrub.hpp.
 //
 // The page cache is dropped before a closed file is read: what it holds says nothing of the disk.
-// Of the segment that is written to it is kept: the log lane would have to read every page again.
+// The segment that is written to keeps its cache for the log thread, and is read past it.
 #include "storage/scrub.hpp"
 
 #include <algorithm>
@@ -65,6 +65,7 @@ ScrubSlice Scrubber::read_segment(const ScrubTarget& target, uint64_t bytes_max)
     auto file = fs_.open(join_path(directory_, segment_name(target.segment)), sys::OpenMode::read);
     if (!file) return segment_finding(target, "it cannot be read: " + file.status().text());
     file_ = std::move(*file);
+    if (target.open) file_->bypass_cache();
     walk_.emplace(incarnation_, target.segment, target.end, target.end_checksum);
   }
   if (!target.open) (void)file_->drop_cache().is_ok();

@@ -56,6 +56,11 @@ class File {
   // clean though they never arrived, so that they can still be read until a crash (PS-02);
   // recovery syncs, drops them and believes only what is left.
   virtual Status drop_cache() { return Status::ok(); }
+  // For scrubbing. Later reads of this handle come from the disk, also where a process has mapped
+  // the file, and evict nothing that others have cached. Requires: it was opened for reading.
+  virtual void bypass_cache() {}
+  // The file has a hole from `offset` to the result, which may be past its end.
+  virtual uint64_t next_data(uint64_t offset) { return offset; }
 };
 
 enum class OpenMode {
@@ -71,6 +76,8 @@ struct FileInfo {
   uint64_t links = 1;
   uint64_t inode = 0;
   int64_t modified_ns = 0;
+  uint64_t allocated_bytes = size;  // fewer if it has holes
+  uint16_t mode = 0;                // the nine permission bits; 0: this file system has none
 };
 
 class FileSystem {
@@ -87,6 +94,8 @@ class FileSystem {
   virtual Result<FileInfo> info(const std::string&) { return lacks_trees(); }  // or NOT_FOUND
   virtual Status create_directory(const std::string&) { return lacks_trees(); }
   virtual Status remove_directory(const std::string&) { return lacks_trees(); }  // an empty one
+  virtual Status set_mode(const std::string&, uint16_t) { return Status::ok(); }
+  // UNSUPPORTED: the file system has no hard links.
   virtual Status link(const std::string& /*from*/, const std::string& /*to*/) {
     return lacks_trees();
   }

@@ -52,6 +52,8 @@ class GatedFile final : public File {
   bool lock_alone() override { return file_->lock_alone(); }
   Result<uint64_t> size() override { return file_->size(); }
   Status drop_cache() override { return file_->drop_cache(); }
+  void bypass_cache() override { file_->bypass_cache(); }
+  uint64_t next_data(uint64_t offset) override { return file_->next_data(offset); }
 
  private:
   const std::unique_ptr<File> file_;
@@ -98,6 +100,11 @@ class GatedFileSystem final : public FileSystem {
     RCS_TRY(checks_->status());
     RCS_TRY(check_base(path));
     return files_->remove_directory(path);
+  }
+  Status set_mode(const std::string& path, uint16_t mode) override {
+    RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
+    return files_->set_mode(path, mode);
   }
   Status link(const std::string& from, const std::string& to) override {
     RCS_TRY(checks_->status());

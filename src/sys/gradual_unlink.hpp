@@ -9,7 +9,8 @@
 
 namespace raftcs::sys {
 
-constexpr uint64_t kGradualUnlinkBytesMin = 128 << 20;  // above the default size of a log segment
+// Without holes. It is above the default size of a log segment.
+constexpr uint64_t kGradualUnlinkBytesMin = 128 << 20;
 
 // As unlink(2), with its result and errno. A file that is still open or linked elsewhere keeps its
 // contents. `freed_bytes`, if given, is set to the bytes that were freed in steps.

@@ -23,6 +23,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -63,6 +64,7 @@ class PosixFile final : public File {
   PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)), direct_(fd) {}
 
   Result<size_t> read_at(uint64_t offset, void* out, size_t size) override {
+    if (bypasses_cache_) return read_uncached(offset, out, size);
     direct_.pause();
     auto* at = static_cast<uint8_t*>(out);
     size_t done = 0;
@@ -169,7 +171,44 @@ class PosixFile final : public File {
     return Status::ok();
   }
 
+  // Without O_DIRECT, only the pages that nobody has mapped can be read again.
+  void bypass_cache() override {
+    bypasses_cache_ = ::fcntl(fd_.get(), F_SETFL, O_DIRECT) == 0;
+    if (!bypasses_cache_) (void)drop_cache();
+  }
+
+  uint64_t next_data(uint64_t offset) override {
+    const off_t found = ::lseek(fd_.get(), static_cast<off_t>(offset), SEEK_DATA);
+    return found >= 0 ? static_cast<uint64_t>(found) : errno == ENXIO ? UINT64_MAX : offset;
+  }
+
  private:
+  // O_DIRECT reads whole blocks, into aligned memory.
+  Result<size_t> read_uncached(uint64_t offset, void* out, size_t size) {
+    struct alignas(kBlockBytes) Block {
+      uint8_t bytes[kBlockBytes];
+    };
+    const size_t skip = offset % kBlockBytes, count = (skip + size + kBlockBytes - 1) / kBlockBytes;
+    const auto blocks = std::make_unique_for_overwrite<Block[]>(count);
+    ssize_t n = 0;
+    do {
+      n = ::pread(fd_.get(), blocks.get(), count * kBlockBytes, static_cast<off_t>(offset - skip));
+    } while (n < 0 && errno == EINTR);
+    if (n < 0 && errno != EINVAL) return failed_read(errno, path_);
+    if (n >= static_cast<ssize_t>(skip + size)) {
+      ::memcpy(out, reinterpret_cast<const uint8_t*>(blocks.get()) + skip, size);
+      return size;
+    }
+    // The end of the file, a short read, or a disk with larger blocks.
+    (void)::fcntl(fd_.get(), F_SETFL, 0);
+    bypasses_cache_ = false;
+    (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset - skip),
+                          static_cast<off_t>(count * kBlockBytes), POSIX_FADV_DONTNEED);
+    const Result<size_t> read = read_at(offset, out, size);
+    bypass_cache();
+    return read;
+  }
+
   Result<bool> was_written(int error) const {
     if (error == 0 || error == EINVAL) return error == 0;
     return failure(error, "writing", path_);
@@ -178,6 +217,7 @@ class PosixFile final : public File {
   Descriptor fd_;
   std::string path_;
   DirectWriter direct_;
+  bool bypasses_cache_ = false;
 };
 
 class DirectoryLock final : public FileSystem::Lock {
@@ -296,7 +336,15 @@ class PosixFileSystem final : public FileSystem {
                     : S_ISDIR(found.st_mode) ? FileInfo::Kind::directory
                                              : FileInfo::Kind::other,
                     static_cast<uint64_t>(found.st_size), found.st_nlink, found.st_ino,
-                    found.st_mtim.tv_sec * int64_t{1'000'000'000} + found.st_mtim.tv_nsec};
+                    found.st_mtim.tv_sec * int64_t{1'000'000'000} + found.st_mtim.tv_nsec,
+                    static_cast<uint64_t>(std::min<off_t>(found.st_size, found.st_blocks * 512)),
+                    static_cast<uint16_t>(found.st_mode & 0777)};
+  }
+
+  // EPERM and ENOTSUP: the file system has no modes, so it would not have kept the engine's either.
+  Status set_mode(const std::string& path, uint16_t mode) override {
+    if (::chmod(path.c_str(), mode) == 0 || errno == EPERM || errno == ENOTSUP) return Status::ok();
+    return failure(errno, "changing the mode of", path);
   }
 
   Status create_directory(const std::string& path) override {
@@ -310,8 +358,11 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status link(const std::string& from, const std::string& to) override {
-    if (::link(from.c_str(), to.c_str()) != 0) return failure(errno, "linking", from + " to " + to);
-    return Status::ok();
+    if (::link(from.c_str(), to.c_str()) == 0) return Status::ok();
+    const int error = errno;
+    const Status status = failure(error, "linking", from + " to " + to);
+    const bool has_none = error == EPERM || error == ENOTSUP || error == ENOSYS;
+    return has_none ? Status(RAFTCS_ERR_UNSUPPORTED, status.text()) : status;
   }
 
   Result<uint64_t> free_bytes(const std::string& path) override {

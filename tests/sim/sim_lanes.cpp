@@ -227,7 +227,7 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
     }
     for (const server::ServiceJob& job : apart.jobs)
       if (const auto* files = std::get_if<server::ApplyFiles>(&job); files && files->begins)
-        n.unused_fetches.emplace(service, files->at);
+        n.unused_fetches.emplace(service, Index(files->begins->index));
     spares_fail_ = faulty_ && now_ < apart.fails_until;
     with_replica_fault(0.03, [&] { apart.lane->run(&apart.jobs, done.get()); });
     spares_fail_ = false;

@@ -3,7 +3,8 @@
 //
 // The list has the name, kind, size and hash of each file, sorted by name, and is the same wherever
 // the checkpoint is sent. The manifest on disk adds the modification times and the hashes of the
-// blocks, so that a part of a file can be verified.
+// blocks, so that a part of a file can be verified. A file beside it names the holes, and the modes
+// are those of the checkpoint's files.
 #pragma once
 
 #include <functional>
@@ -11,37 +12,30 @@
 #include <vector>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/directory/file_blocks.hpp"
 
 namespace raftcs::files {
 
-constexpr size_t kHashedBlockBytes = 1 << 20;
 constexpr size_t kDirectoryListBytesMax = 3 << 20;  // it must fit a frame, and the head of a backup
 constexpr size_t kDirectoryPathBytesMax = 1'024;
 
 // Is called between the steps of long work. An error ends that work.
 using Progress = std::function<Status()>;
 
-// The results are stored, so the algorithms must never change.
-uint64_t hash_block(uint64_t number, const void* data, size_t size);
-uint64_t hash_file(const std::vector<uint64_t>& blocks, uint64_t size);
 uint64_t digest_of_directory(const CopyList& list);  // never 0
-
-// Hashes the blocks of a file that arrives in pieces of any size.
-class BlockHasher {
- public:
-  void add(const uint8_t* data, size_t size);
-  std::vector<uint64_t> finish();
-
- private:
-  std::vector<uint8_t> rest_;
-  std::vector<uint64_t> blocks_;
-};
 
 // The list without its digest.
 void put_directory_list(const CopyList& list, ByteWriter* out);
 // MALFORMED: also for a name that leaves the directory, and for another digest.
 Result<CopyList> take_directory_list(uint64_t digest, ByteReader* in);
+
+// The modes and holes of the entries. Decoding returns false if they do not fit the list.
+Bytes encode_attributes(const CopyList& list);
+bool decode_attributes(const Bytes& bytes, CopyList* list);
+// The node must be able to read and delete every entry, whatever mode the engine gave it.
+inline uint16_t usable_mode(uint16_t mode, FileKind kind) {
+  return mode == 0 ? 0 : mode | (kind == FileKind::directory ? 0700 : 0400);
+}
 
 struct Manifest {
   CopyList list;

@@ -7,25 +7,41 @@
 
 namespace raftcs::files {
 
-Bytes encode(const Piece& piece) {
-  ByteWriter out(4 * sizeof(uint64_t) + piece.data.size());
-  out.varint(piece.file);
-  out.varint(piece.offset);
-  out.varint(piece.size);
-  out.blob(piece.data);
+namespace {
+
+constexpr size_t kPiecesPerMessageMax = 1'024;
+// Release 0.9 made equal files links of one inode, of which ext4 allows 65,000.
+constexpr uint64_t kLinksMax = 1'000;
+
+}  // namespace
+
+Bytes encode(const Piece& piece) { return encode(std::span(&piece, 1)); }
+
+Bytes encode(std::span<const Piece> pieces) {
+  ByteWriter out(4 * sizeof(uint64_t) + pieces.front().data.size());
+  for (const Piece& piece : pieces) {
+    out.varint(piece.file);
+    out.varint(piece.offset);
+    out.varint(piece.size);
+    out.blob(piece.data);
+  }
   return out.take_bytes();
 }
 
-Result<Piece> decode_piece(const Bytes& bytes) {
+Result<std::vector<Piece>> decode_pieces(const Bytes& bytes) {
   ByteReader in(bytes);
-  Piece piece;
-  piece.file = static_cast<uint32_t>(std::min<uint64_t>(in.varint(), UINT32_MAX));
-  piece.offset = in.varint();
-  piece.size = in.varint();
-  piece.data = in.blob();
-  if (!in.at_end() || piece.size > kHashedBlockBytes)
-    return Status(RAFTCS_ERR_MALFORMED, "malformed piece of a checkpoint");
-  return piece;
+  std::vector<Piece> pieces;
+  for (uint64_t room_bytes = kHashedBlockBytes; pieces.empty() || !in.at_end();) {
+    Piece& piece = pieces.emplace_back();
+    piece.file = static_cast<uint32_t>(std::min<uint64_t>(in.varint(), UINT32_MAX));
+    piece.offset = in.varint();
+    piece.size = in.varint();
+    piece.data = in.blob();
+    if (in.failed() || piece.size > room_bytes || pieces.size() > kPiecesPerMessageMax)
+      return Status(RAFTCS_ERR_MALFORMED, "malformed piece of a checkpoint");
+    room_bytes -= piece.size;
+  }
+  return pieces;
 }
 
 Result<std::unique_ptr<DirectoryReader>> DirectoryReader::open(sys::FileSystem& fs,
@@ -34,12 +50,10 @@ Result<std::unique_ptr<DirectoryReader>> DirectoryReader::open(sys::FileSystem& 
   RCS_ASSIGN(manifest, read_manifest(fs, root.checkpoint(id), id.manifest));
   std::unique_ptr<DirectoryReader> reader(
       new DirectoryReader(fs, root.checkpoint(id), std::move(manifest)));
-  uint64_t bytes = 0;
-  for (uint32_t file = 0; file < reader->list().files.size(); ++file) {
-    reader->bytes_before_.push_back(bytes);
-    bytes += reader->list().files[file].size;
-    if (reader->list().files[file].kind != FileKind::directory)
-      RCS_TRY(reader->examine(file).status());
+  for (uint32_t file = 0; CopyList::File& entry : reader->manifest_.list.files) {
+    const Result<sys::FileInfo> info = reader->examine(file++);
+    if (entry.kind != FileKind::directory) RCS_TRY(info.status());  // fill() creates the others
+    entry.mode = info ? usable_mode(info->mode, entry.kind) : 0;
   }
   return reader;
 }
@@ -66,22 +80,40 @@ Result<sys::FileInfo> DirectoryReader::examine(uint32_t file) const {
     return Status(RAFTCS_ERR_CORRUPT, path_of(file) + " is missing");
   }
   const uint64_t size = list().files[file].size;
-  if (info && (info->kind != sys::FileInfo::Kind::file || info->size != size))
+  if (info && list().files[file].kind != FileKind::directory && (info->kind != sys::FileInfo::Kind::file || info->size != size))
     return changed(
         file, "has " + std::to_string(info->size) + " bytes instead of " + std::to_string(size));
   return info;
 }
 
+void DirectoryReader::find(ScrubCursor* cursor) const {
+  const auto found = std::ranges::lower_bound(list().files, cursor->name, {}, &CopyList::File::name);
+  cursor->file = static_cast<uint32_t>(found - list().files.begin());
+  if (found == list().files.end() || found->name != cursor->name) cursor->offset = 0;
+}
+
+Status DirectoryReader::open_file(uint32_t file) {
+  if (open_ != nullptr && open_file_ == file) return Status::ok();
+  open_.reset();
+  block_number_.reset();
+  auto opened = fs_.open(path_of(file), sys::OpenMode::read);
+  if (!opened) RCS_TRY(examine(file).status());
+  RCS_TRY(opened.status());
+  open_ = std::move(*opened);
+  open_file_ = file;
+  return Status::ok();
+}
+
+// What the file system has stored within a hole is read, because it may be other than zeros.
+Result<uint64_t> DirectoryReader::skip_hole(uint32_t file, uint64_t offset) {
+  const Hole hole = list().files[file].hole_from(offset);
+  if (offset < hole.begin || offset >= hole.end) return offset;
+  RCS_TRY(open_file(file));
+  return std::min(hole.end, open_->next_data(offset) / kHashedBlockBytes * kHashedBlockBytes);
+}
+
 Status DirectoryReader::load(uint32_t file, uint64_t block) {
-  if (open_ == nullptr || open_file_ != file) {
-    open_.reset();
-    block_number_.reset();
-    auto opened = fs_.open(path_of(file), sys::OpenMode::read);
-    if (!opened) RCS_TRY(examine(file).status());
-    RCS_TRY(opened.status());
-    open_ = std::move(*opened);
-    open_file_ = file;
-  }
+  RCS_TRY(open_file(file));
   if (block_number_ == block) return Status::ok();
   block_number_.reset();
   const uint64_t offset = block * kHashedBlockBytes;
@@ -110,22 +142,27 @@ Result<size_t> DirectoryReader::read(uint32_t file, uint64_t offset, void* out, 
 
 // The receiver chooses the size of a piece.
 auto DirectoryReader::answer(const Bytes& request, uint64_t /*bytes_max*/) -> Result<Answer> {
-  RCS_ASSIGN(piece, decode_piece(request));
-  if (piece.file >= list().files.size() || piece.offset > list().files[piece.file].size ||
-      piece.size > list().files[piece.file].size - piece.offset)
-    return Status(RAFTCS_ERR_MALFORMED, "the requested piece is not in the checkpoint");
-  std::vector<uint8_t> data(piece.size);
-  RCS_TRY(read(piece.file, piece.offset, data.data(), data.size()).status());
-  piece.data = Bytes::adopt(std::move(data));
-  return Answer{encode(piece), bytes_before_[piece.file] + piece.offset + piece.size};
+  RCS_ASSIGN(pieces, decode_pieces(request));
+  for (Piece& piece : pieces) {
+    if (piece.file >= list().files.size() || piece.offset > list().files[piece.file].size ||
+        piece.size > list().files[piece.file].size - piece.offset)
+      return Status(RAFTCS_ERR_MALFORMED, "the requested piece is not in the checkpoint");
+    std::vector<uint8_t> data(piece.size);
+    RCS_TRY(read(piece.file, piece.offset, data.data(), data.size()).status());
+    piece.data = Bytes::adopt(std::move(data));
+  }
+  const Piece& last = pieces.back();
+  return Answer{encode(pieces), layout_.position_of(last.file, last.offset + last.size)};
 }
 
 Status DirectoryReader::read_whole(uint32_t file, sys::File* copy, const Progress& progress) {
-  for (uint64_t block = 0; block < manifest_.local[file].blocks.size(); ++block) {
+  const uint64_t size = list().files[file].size;
+  for (uint64_t at = 0; at < size; at += kHashedBlockBytes) {
     RCS_TRY(progress());
-    RCS_TRY(load(file, block));
-    if (copy != nullptr)
-      RCS_TRY(copy->write_at(block * kHashedBlockBytes, block_.data(), block_.size()));
+    RCS_ASSIGN(data_at, skip_hole(file, at));
+    if (at = data_at; at == size) return copy == nullptr ? Status::ok() : copy->truncate(size);
+    RCS_TRY(load(file, at / kHashedBlockBytes));
+    if (copy != nullptr) RCS_TRY(write_sparse(*copy, size, at, block_.data(), block_.size()));
   }
   return Status::ok();
 }
@@ -148,14 +185,20 @@ Status DirectoryReader::fill(const std::string& to, bool may_link, const Progres
     const CopyList::File& entry = list().files[file];
     const std::string target = to + "/" + entry.name;
     RCS_TRY(progress());
+    if (entry.kind == FileKind::linked && may_link) {
+      RCS_ASSIGN(info, examine(file));
+      if (info.links < kLinksMax) {
+        RCS_TRY(fs_.link(path_of(file), target));
+        continue;
+      }
+    }
     if (entry.kind == FileKind::directory) {
       RCS_TRY(fs_.create_directory(target));
-    } else if (entry.kind == FileKind::linked && may_link) {
-      RCS_TRY(fs_.link(path_of(file), target));
     } else {
       RCS_ASSIGN(copy, fs_.open(target, sys::OpenMode::create));
       RCS_TRY(read_whole(file, copy.get(), progress));
     }
+    if (entry.mode != 0) RCS_TRY(fs_.set_mode(target, entry.mode));
   }
   return Status::ok();
 }

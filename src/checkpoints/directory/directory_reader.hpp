@@ -5,15 +5,18 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "checkpoints/directory/directory_manifest.hpp"
 #include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/stream.hpp"
 
 namespace raftcs::files {
 
-// A request for a part of a file, and its reply.
+// A request for a part of a file, and its reply. If the list is extended, a message may have
+// several pieces, with up to kHashedBlockBytes in all.
 struct Piece {
   uint32_t file = 0;
   uint64_t offset = 0;
@@ -21,7 +24,8 @@ struct Piece {
   Bytes data{};       // in the reply
 };
 Bytes encode(const Piece& piece);
-Result<Piece> decode_piece(const Bytes& bytes);
+Bytes encode(std::span<const Piece> pieces);
+Result<std::vector<Piece>> decode_pieces(const Bytes& bytes);  // at least one
 
 class DirectoryReader final : public CheckpointReader {
  public:
@@ -31,6 +35,8 @@ class DirectoryReader final : public CheckpointReader {
                                                        const CheckpointId& id);
 
   const CopyList& list() const override { return manifest_.list; }
+  uint64_t bytes_all() const override { return layout_.bytes(); }
+  size_t hashed_bytes() const override { return kHashedBlockBytes; }
   Result<size_t> read(uint32_t file, uint64_t offset, void* out, size_t size) override;
   Result<Answer> answer(const Bytes& request, uint64_t bytes_max) override;
 
@@ -45,7 +51,10 @@ class DirectoryReader final : public CheckpointReader {
 
  private:
   DirectoryReader(sys::FileSystem& fs, std::string path, Manifest manifest)
-      : fs_(fs), path_(std::move(path)), manifest_(std::move(manifest)) {}
+      : fs_(fs), path_(std::move(path)), manifest_(std::move(manifest)), layout_(list()) {}
+  void find(ScrubCursor* cursor) const override;
+  Result<uint64_t> skip_hole(uint32_t file, uint64_t offset) override;
+  Status open_file(uint32_t file);
   std::string path_of(uint32_t file) const;
   Result<sys::FileInfo> examine(uint32_t file) const;
   Status changed(uint32_t file, const std::string& how) const;
@@ -55,7 +64,7 @@ class DirectoryReader final : public CheckpointReader {
   sys::FileSystem& fs_;
   const std::string path_;
   Manifest manifest_;
-  std::vector<uint64_t> bytes_before_;  // of each file
+  const StreamLayout layout_;
   std::unique_ptr<sys::File> open_;
   uint32_t open_file_ = 0;
   std::vector<uint8_t> block_;  // the verified block that was read last, of `open_`

@@ -18,6 +18,7 @@ constexpr std::string_view kSerialPrefix = "serial-", kInstancePrefix = "instanc
                            kCheckpointPrefix = "checkpoint-", kTrashPrefix = "trash-";
 constexpr char kSuspectName[] = "/corrupt";
 constexpr uint64_t kRemovalBytes = 64 << 10;  // what removing a name counts against a budget
+constexpr uint64_t kRemovalsPerListing = 8'192;
 
 std::optional<CheckpointId> checkpoint_named(const std::string& name) {
   if (!name.starts_with(kCheckpointPrefix)) return std::nullopt;
@@ -48,28 +49,36 @@ void set_marker(sys::FileSystem& fs, const std::string& root, const std::string&
 uint64_t tree_bytes(sys::FileSystem& fs, const std::string& path) {
   const Result<sys::FileInfo> info = fs.info(path);
   if (!info) return 0;
-  if (info->kind != sys::FileInfo::Kind::directory) return info->size;
+  if (info->kind != sys::FileInfo::Kind::directory) return info->allocated_bytes;
   const std::string prefix = path + "/";
   uint64_t bytes = 0;
   for (const std::string& name : names_in(fs, path)) bytes += tree_bytes(fs, prefix + name);
   return bytes;
 }
 
-}  // namespace
-
-Status remove_tree(sys::FileSystem& fs, const std::string& path, uint64_t* budget_bytes) {
+Status remove_within(sys::FileSystem& fs, const std::string& path, uint64_t* budget_bytes,
+                     uint64_t name_bytes) {
   if (budget_bytes != nullptr && *budget_bytes == 0) return {RAFTCS_ERR_BUSY, "not finished"};
   const Result<sys::FileInfo> info = fs.info(path);
   if (!info) return info.status().code() == RAFTCS_ERR_NOT_FOUND ? Status::ok() : info.status();
   if (info->kind != sys::FileInfo::Kind::directory) {
-    const uint64_t cost = kRemovalBytes + (info->links == 1 ? info->size : 0);
+    const uint64_t cost = name_bytes + (info->links == 1 ? info->allocated_bytes : 0);
     if (budget_bytes != nullptr) *budget_bytes -= std::min(*budget_bytes, cost);
     return fs.remove(path);
   }
   RCS_ASSIGN(names, fs.list(path));
   const std::string prefix = path + "/";
-  for (const std::string& name : names) RCS_TRY(remove_tree(fs, prefix + name, budget_bytes));
+  // Each budget lists the directory again, so the removals of a large one must pay for that.
+  name_bytes = kRemovalBytes / (1 + names.size() / kRemovalsPerListing);
+  for (const std::string& name : names)
+    RCS_TRY(remove_within(fs, prefix + name, budget_bytes, name_bytes));
   return fs.remove_directory(path);
+}
+
+}  // namespace
+
+Status remove_tree(sys::FileSystem& fs, const std::string& path, uint64_t* budget_bytes) {
+  return remove_within(fs, path, budget_bytes, kRemovalBytes);
 }
 
 std::string DirectoryRoot::checkpoint(const CheckpointId& id) const {
@@ -107,6 +116,20 @@ Result<std::vector<CheckpointId>> DirectoryRoot::checkpoints(sys::FileSystem& fs
   for (const std::string& name : names)
     if (const auto id = checkpoint_named(name)) all.push_back(*id);
   return all;
+}
+
+Status DirectoryRoot::check_hard_links(sys::FileSystem& fs) const {
+  const std::string probe = path + "/probe";
+  RCS_TRY(remove_tree(fs, probe));
+  RCS_TRY(fs.make_directories(probe));
+  Status linked = fs.open(probe + "/file", sys::OpenMode::create).status();
+  if (linked.is_ok()) linked = fs.link(probe + "/file", probe + "/link");
+  (void)remove_tree(fs, probe);
+  if (linked.code() != RAFTCS_ERR_UNSUPPORTED) return linked;
+  return {RAFTCS_ERR_UNSUPPORTED,
+          "the file system of " + path +
+              " has no hard links, without which a service with its own directory can be neither "
+              "received nor restored. Move the data directory to a file system such as ext4 or XFS"};
 }
 
 // The serial number needs no sync: no earlier instance survives a power failure.

@@ -3,7 +3,7 @@
 //   serial-N                     N is the number of the latest instance
 //   instance-N/data              an instance's private directory; instance-N is locked while in use
 //   instance-N/next-K            a checkpoint that it is writing
-//   checkpoint-INDEX-DIGEST      files/ and the manifest; never changed
+//   checkpoint-INDEX-DIGEST      files/, the manifest and perhaps holes; never changed
 //   incoming                     the verified files of a checkpoint that is being received
 //   corrupt                      a checkpoint was found corrupt, and the next start verifies it
 //   engine-corrupt               the engine has reported corrupt data, which may have valid hashes
@@ -18,7 +18,8 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/checkpoint_reader.hpp"
+#include "checkpoints/file_list.hpp"
+#include "checkpoints/paths.hpp"
 
 namespace raftcs::files {
 
@@ -38,6 +39,9 @@ struct DirectoryRoot {
   void set_engine_corrupt(sys::FileSystem& fs, bool is_corrupt) const;
 
   Result<std::vector<CheckpointId>> checkpoints(sys::FileSystem& fs) const;
+
+  // UNSUPPORTED: the file system has no hard links. Any other failure says nothing about that.
+  Status check_hard_links(sys::FileSystem& fs) const;
 
   struct Instance {
     std::string path;

@@ -16,7 +16,7 @@ Status DirectorySealer::remember(const std::string& checkpoint, const Manifest& 
     if (file.kind != FileKind::linked) continue;
     const std::string path = files_in(checkpoint) + "/" + file.name;
     RCS_ASSIGN(info, fs_.info(path));
-    known[info.inode] = {path, file.size, manifest.local[i]};
+    known[info.inode] = {path, file.size, manifest.local[i], file.holes};
   }
   known_ = std::move(known);
   return Status::ok();
@@ -75,20 +75,24 @@ Result<Manifest::Local> DirectorySealer::seal_file(const std::string& path, Copy
   if (known != nullptr && known->size == info.size &&
       known->local.modified_ns == info.modified_ns) {
     entry->hash = hash_file(known->local.blocks, entry->size);
+    entry->holes = known->holes;
     return known->local;
   }
   RCS_ASSIGN(file, fs_.open(path, sys::OpenMode::read));
-  Manifest::Local local{info.modified_ns};
-  std::vector<uint8_t> block(std::min<uint64_t>(entry->size, kHashedBlockBytes));
+  BlockHasher hasher;
   bool has_changed = info.size != entry->size;
-  for (uint64_t at = 0; at < entry->size && !has_changed; at += kHashedBlockBytes) {
+  for (uint64_t at = 0; at < entry->size && !has_changed; at = hasher.bytes()) {
     RCS_TRY(progress());
-    const size_t size = std::min<uint64_t>(block.size(), entry->size - at);
-    RCS_ASSIGN(n, file->read_at(at, block.data(), size));
-    file->write_back(at, n);
-    has_changed = n != size;
-    local.blocks.push_back(hash_block(local.blocks.size(), block.data(), n));
+    const auto read = hasher.add_block_of(*file, entry->size);
+    if (read && !read->empty()) file->write_back(at, read->size());
+    if (read) continue;
+    RCS_ASSIGN(size, file->size());
+    if (size == entry->size) return read.status();
+    has_changed = true;
   }
+  BlockHasher::Hashes hashes = hasher.finish();
+  entry->holes = std::move(hashes.holes);
+  Manifest::Local local{info.modified_ns, std::move(hashes.blocks)};
   // The next sync of the file would succeed without the lost pages.
   const Status synced = RCS_MUTANT("OD-03") ? Status::ok() : file->sync_data();
   if (!synced.is_ok()) return Status(RAFTCS_ERR_IO, synced.text());

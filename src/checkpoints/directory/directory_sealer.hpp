@@ -34,6 +34,7 @@ class DirectorySealer {
     std::string path;  // while this is the same file, its inode number is not reused
     uint64_t size = 0;
     Manifest::Local local;
+    std::vector<Hole> holes;
   };
   Status scan(const std::string& directory, const std::string& prefix, CopyList* list) const;
   const Known* find(const sys::FileInfo& info) const;

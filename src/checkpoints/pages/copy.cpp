@@ -4,13 +4,9 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/directory/directory_manifest.hpp"
 
 namespace raftcs::files {
 namespace {
-
-// In place of the number of files, where earlier releases refuse it.
-constexpr uint64_t kDirectoryMark = 1 << 20;
 
 Status malformed(const char* what) {
   return {RAFTCS_ERR_MALFORMED, std::string("malformed ") + what + " of state files"};
@@ -18,30 +14,7 @@ Status malformed(const char* what) {
 
 }  // namespace
 
-uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page) {
-  uint64_t bytes = 0;
-  for (uint32_t i = 0; i < list.files.size() && i <= file; ++i)
-    bytes += i < file ? list.files[i].size : std::min(list.files[i].size, page * kPageBytes);
-  return bytes;
-}
-
 // --- encoding -----------------------------------------------------------------------------------
-
-Bytes encode(const CopyList& list) {
-  ByteWriter out;
-  out.u64(list.digest);
-  if (list.is_directory()) {
-    out.varint(kDirectoryMark);
-    put_directory_list(list, &out);
-    return out.take_bytes();
-  }
-  out.varint(list.files.size());
-  for (const CopyList::File& file : list.files) {
-    out.text(file.name);
-    out.varint(file.size);
-  }
-  return out.take_bytes();
-}
 
 Bytes encode(const CopyRequest& ask) {
   ByteWriter out(4 * sizeof(uint64_t) + ask.hashes.size() * sizeof(uint64_t));
@@ -62,24 +35,6 @@ Bytes encode(const CopyPart& part) {
     out.raw(page.bytes, kPageBytes);
   }
   return out.take_bytes();
-}
-
-Result<CopyList> decode_list(const Bytes& bytes) {
-  ByteReader in(bytes);
-  CopyList list;
-  list.digest = in.u64();
-  const uint64_t count = in.varint();
-  if (count == kDirectoryMark) return take_directory_list(list.digest, &in);
-  if (count > kFilesMax) return malformed("list");
-  for (uint64_t i = 0; i < count && !in.failed(); ++i) {
-    CopyList::File file;
-    file.name = in.text();
-    file.size = in.varint();
-    if (file.name.empty() || file.name.size() > kNameBytesMax || file.size > INT64_MAX)
-      return malformed("list");
-    list.files.push_back(std::move(file));
-  }
-  return in.at_end() ? Result<CopyList>(std::move(list)) : malformed("list");
 }
 
 Result<CopyRequest> decode_copy_request(const Bytes& bytes) {

@@ -7,11 +7,11 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "checkpoints/file_list.hpp"
 #include "checkpoints/pages/store.hpp"
 
 namespace raftcs::files {
@@ -21,22 +21,6 @@ constexpr size_t kAskedHashesMax = 16'384;
 constexpr uint64_t kAskedPagesMax = 1 << 20;
 constexpr uint64_t kSavedBytes = 256 << 20;  // save interval: bounds what is transferred twice
 
-enum class FileKind : uint8_t { copied, linked, directory };  // stored: do not renumber
-
-// The files of a checkpoint.
-struct CopyList {
-  uint64_t digest = 0;  // Store::digest(), or digest_of_directory()
-  struct File {
-    std::string name;
-    uint64_t size = 0;
-    FileKind kind = FileKind::copied;  // this and the hash only in a directory
-    uint64_t hash = 0;
-  };
-  std::vector<File> files;
-  std::optional<uint32_t> snapshot_version{};  // of a directory (directory_manifest.hpp)
-
-  bool is_directory() const { return snapshot_version.has_value(); }
-};
 struct CopyRequest {
   uint32_t file = 0;  // the index in the CopyList
   uint64_t page = 0, count = 0;
@@ -47,14 +31,9 @@ struct CopyPart {
   std::vector<std::pair<uint64_t, Page>> pages;
 };
 
-// The total size of the listed files before `page` of `file`.
-uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page);
-
-Bytes encode(const CopyList& list);
 Bytes encode(const CopyRequest& ask);
 Bytes encode(const CopyPart& part);
 // MALFORMED: the bytes cannot be decoded, or exceed a limit.
-Result<CopyList> decode_list(const Bytes& bytes);
 Result<CopyRequest> decode_copy_request(const Bytes& bytes);
 Result<CopyPart> decode_part(const Bytes& bytes);
 

@@ -1,7 +1,4 @@
 // backup.cpp: `raftcs backup`: a snapshot of a running cluster as one file, and its check.
-//
-// A follower is asked first: writing a snapshot costs the leader more. Whichever member supplies
-// the backup, it includes everything that the leader had committed when the command started.
 #include <filesystem>
 #include <optional>
 

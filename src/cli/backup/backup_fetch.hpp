@@ -1,4 +1,4 @@
-// backup_fetch.hpp: fetches a backup from the member that it burdens least.
+// backup_fetch.hpp: fetches a backup or a state file into a target, with raftcs_client_backup.
 #pragma once
 
 #include <string>

@@ -18,7 +18,7 @@ Status check_files(CheckedBackup& backup) {
     return {RAFTCS_ERR_CORRUPT, "it lacks state files that its services need"};
   for (size_t i = 0; i < named.size(); ++i) {
     const ServiceFiles& files = backup.files[i];
-    RCS_ASSIGN(digest, files::digest_of(files.list, reader_of(backup, files)));
+    RCS_ASSIGN(digest, stream_of(backup, files).digest());
     if (files.service != named[i].service || files.at != named[i].at ||
         digest != named[i].list.digest)
       return {RAFTCS_ERR_CORRUPT,
@@ -60,15 +60,15 @@ Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path)
   return checked;
 }
 
-files::ReadAt reader_of(CheckedBackup& backup, const ServiceFiles& files) {
+files::Stream stream_of(CheckedBackup& backup, const ServiceFiles& files) {
   uint64_t begin = 0;
   for (const ServiceFiles& each : backup.files) {
     if (each.service == files.service) break;
     begin += files::bytes_of(each.list);
   }
-  return [&backup, begin](uint64_t offset, void* out, size_t size) {
-    return storage::read_backed_up_files(backup.file, begin + offset, out, size);
-  };
+  return {files.list, [&backup, begin](uint64_t offset, void* out, size_t size) {
+            return storage::read_backed_up_files(backup.file, begin + offset, out, size);
+          }};
 }
 
 std::string backup_json(const CheckedBackup& backup) {
@@ -77,7 +77,7 @@ std::string backup_json(const CheckedBackup& backup) {
   for (const raft::Member& m : meta.membership.members) members.push_back(member_json(m));
   std::map<ServiceNum, uint64_t> files_bytes;
   for (const ServiceFiles& each : backup.files)
-    files_bytes[each.service] = files::bytes_before(each.list, UINT32_MAX, 0);
+    files_bytes[each.service] = files::bytes_of(each.list);
   for (const auto& s : backup.contents.services)
     services.push_back({{"name", s.name},
                         {"type", s.type},

@@ -22,7 +22,7 @@ struct CheckedBackup {
 Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path);
 
 // Returns a reader of one service's state files in the backup.
-files::ReadAt reader_of(CheckedBackup& backup, const ServiceFiles& files);
+files::Stream stream_of(CheckedBackup& backup, const ServiceFiles& files);
 
 // Describes the backup as a JSON object.
 std::string backup_json(const CheckedBackup& backup);

@@ -4,13 +4,17 @@
 #include <algorithm>
 
 #include "base/base64.hpp"
-#include "checkpoints/stream.hpp"
 #include "server/core/admin_json.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr size_t kOpenedMax = 16;  // snapshots that backups may read concurrently
+constexpr size_t kAttributesBytesMax = 3 << 20;  // the head still fits a backup and a reply
+
+Status past_the_end() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "the offset is past the end of the backup"};
+}
 
 // Builds the JSON by hand, because the JSON library would scan every byte again.
 void put_part(const BackupRead& job, const Bytes& data, bool is_last, BackupPart* out) {
@@ -72,22 +76,24 @@ auto BackupSender::open(Index snapshot) -> Result<Opened*> {
   return &(opened_[snapshot] = std::move(opened));
 }
 
-auto BackupSender::open_with_files(Index snapshot, BackupPart* out) -> Result<const Opened*> {
+auto BackupSender::open_with_files(Index snapshot, files::ListFormat format, BackupPart* out) -> Result<const Opened*> {
   RCS_ASSIGN(opened, open(snapshot));
   for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
-  if (opened->has_lists) return opened;
-  for (ServiceFiles& each : opened->files) {
+  if (opened->streams.contains(format)) return opened;
+  Streams streams;
+  for (const ServiceFiles& each : opened->files) {
     out->unreadable = each.service;
     RCS_ASSIGN(reader, files_.reader_of(each.service, each.id()));
-    files::CopyList list = reader->list();
+    files::CopyList list = reader->list().in_format(format);
     if (list.digest != each.list.digest)
       return Status(RAFTCS_ERR_CORRUPT, "the state files of service " + to_string(each.service) +
                                             " are not those of the snapshot at entry " +
                                             to_string(snapshot));
-    each.list = std::move(list);
+    streams.bytes += streams.layouts.emplace_back(list).bytes();
+    streams.files.push_back({each.service, each.at, std::move(list)});
   }
   out->unreadable = {};
-  opened->has_lists = true;
+  opened->streams[format] = std::move(streams);
   return opened;
 }
 
@@ -109,37 +115,41 @@ Status BackupSender::begin(const BackupRead& job, BackupPart* out) {
   if (!latest)
     return {RAFTCS_ERR_NOT_FOUND, "this node has no snapshot yet: ask for the verb snapshot first"};
   RCS_TRY(dir_.read_snapshot_chunk(latest->index, 0, 0).status());  // keeps it open
-  RCS_ASSIGN(opened, open_with_files(latest->index, out));
-  storage::BackedUpFiles files{encode(opened->files), bytes_of(opened->files)};
+  RCS_ASSIGN(opened, open_with_files(latest->index, job.format, out));
+  const Streams& streams = opened->streams.at(job.format);
+  storage::BackedUpFiles files{encode(streams.files), streams.bytes};
   if (job.with_libraries) RCS_TRY(add_libraries(job, *opened, &files));
-  if (files.list.size() > storage::kBackedUpListBytesMax)
+  const bool is_extended = job.format == files::ListFormat::extended;
+  if (files.list.size() > storage::kBackedUpListBytesMax + (is_extended ? kAttributesBytesMax : 0))
     return {RAFTCS_ERR_RESOURCE_LIMIT, "the names of all state files are too long for a backup"};
   out->json = text_of(
       nlohmann::json{{"index", latest->index.value},
                      {"term", latest->term.value},
                      {"cluster", job.origin.cluster.hex()},
                      {"size", latest->size + files.bytes},
+                     {"extended", is_extended},
                      {"head", to_base64(storage::encode_backup_head(job.origin, *latest, files))}});
   return Status::ok();
 }
 
-Result<Bytes> BackupSender::read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max,
+// A part spans files, because each one costs a round trip.
+Result<Bytes> BackupSender::read_files(const Streams& streams, uint64_t offset, uint64_t bytes_max,
                                        BackupPart* out) {
-  for (const ServiceFiles& each : opened.files) {
-    const uint64_t bytes = files::bytes_of(each.list);
-    if (offset >= bytes) {
-      offset -= bytes;
-      continue;
+  for (size_t i = 0; i < streams.files.size(); offset -= streams.layouts[i++].bytes()) {
+    const files::StreamLayout& layout = streams.layouts[i];
+    if (offset >= layout.bytes()) continue;
+    out->unreadable = streams.files[i].service;
+    RCS_ASSIGN(reader, files_.reader_of(streams.files[i].service, streams.files[i].id()));
+    std::vector<uint8_t> data(std::min(bytes_max, layout.bytes() - offset));
+    for (size_t done = 0; done < data.size();) {
+      RCS_ASSIGN(n, layout.read(*reader, offset + done, data.data() + done, data.size() - done));
+      if (n == 0) return Status(RAFTCS_ERR_CORRUPT, "a state file is shorter than its list says");
+      done += n;
     }
-    out->unreadable = each.service;
-    RCS_ASSIGN(reader, files_.reader_of(each.service, each.id()));
-    std::vector<uint8_t> data(bytes_max);
-    RCS_ASSIGN(n, files::read_stream(*reader, offset, data.data(), data.size()));
-    data.resize(n);
     out->unreadable = {};
     return Bytes::adopt(std::move(data));
   }
-  return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the offset is past the end of the backup");
+  return past_the_end();
 }
 
 Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
@@ -148,10 +158,14 @@ Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
   out->unreadable = one.service;
   RCS_ASSIGN(reader, files_.reader_of(one.service, one.id()));
   one.list = reader->list();
-  if (job.bytes_max > 0) {
-    const uint64_t all = files::bytes_of(one.list);
-    RCS_ASSIGN(data, read_files({0, {std::move(one)}}, job.offset, job.bytes_max, out));
-    put_part(job, data, job.offset + data.size() == all, out);
+  if (job.bytes_max > 0) {  // it ends with its file, so another file's corruption is no gap in it
+    const files::StreamLayout layout(one.list);
+    if (job.offset >= layout.bytes()) return past_the_end();
+    std::vector<uint8_t> data(job.bytes_max);
+    RCS_ASSIGN(n, layout.read(*reader, job.offset, data.data(), data.size()));
+    data.resize(n);
+    out->unreadable = {};
+    put_part(job, Bytes::adopt(std::move(data)), job.offset + n == layout.bytes(), out);
     return Status::ok();
   }
   nlohmann::json list = nlohmann::json::array();
@@ -162,14 +176,15 @@ Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
 }
 
 Status BackupSender::read_part(const BackupRead& job, BackupPart* out) {
-  RCS_ASSIGN(opened, open_with_files(job.index, out));
-  const uint64_t all = opened->bytes + bytes_of(opened->files);
+  RCS_ASSIGN(opened, open_with_files(job.index, job.format, out));
+  const Streams& streams = opened->streams.at(job.format);
+  const uint64_t all = opened->bytes + streams.bytes;
   Bytes data;
   if (job.offset < opened->bytes || all == opened->bytes) {
     RCS_ASSIGN(chunk, dir_.read_snapshot_chunk(job.index, job.offset, job.bytes_max));
     data = std::move(chunk.data);
   } else {
-    RCS_ASSIGN(part, read_files(*opened, job.offset - opened->bytes, job.bytes_max, out));
+    RCS_ASSIGN(part, read_files(streams, job.offset - opened->bytes, job.bytes_max, out));
     data = std::move(part);
   }
   put_part(job, data, job.offset + data.size() == all, out);

@@ -7,6 +7,7 @@
 #include "base/base64.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
+#include "server/core/state_files.hpp"
 #include "server/services/services.hpp"
 
 namespace raftcs::server {
@@ -59,6 +60,7 @@ void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas&
   job.origin.is_secured =
       node_.environment.is_secured && node_.cluster_level >= rsm::kLevelSecuredBackups;
   job.with_libraries = flag_arg(args, "libraries");
+  if (flag_arg(args, "extended")) job.format = list_format_at(node_.cluster_level);
   job.engine_plugin = replicas.plugin_of(rsm::legacy::kEngineType);  // the format has room for one
   ask(origin, args, job);
 }
@@ -74,6 +76,7 @@ void Backups::read(const AdminOrigin& origin, const json& args) {
   job.offset = number_arg(args, "offset");
   job.bytes_max = node_.options.bounds.snapshot_chunk_bytes;
   job.releases = flag_arg(args, "release");
+  if (flag_arg(args, "extended")) job.format = files::ListFormat::extended;
   if (!job.index && !job.releases)
     return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
                                     "backup_read needs the \"index\" that backup answered with"});

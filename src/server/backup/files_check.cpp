@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "checkpoints/directory/directory_manifest.hpp"
 #include "server/core/state_files.hpp"
 #include "storage/record.hpp"
 #include "storage/snapshot_format.hpp"
@@ -38,18 +37,13 @@ std::vector<ServiceFiles> named_files(sys::FileSystem& fs, const std::string& di
 // A directory has a hash for each block, so one finding covers the block's pages.
 Status check_pages(files::CheckpointReader& reader, const std::string& name,
                    std::vector<storage::Finding>* findings) {
-  const files::CopyList& list = reader.list();
-  std::vector<uint8_t> part(list.is_directory() ? files::kHashedBlockBytes : files::kPageBytes);
-  for (uint32_t file = 0; file < list.files.size(); ++file) {
-    for (uint64_t at = 0; at < list.files[file].size; at += part.size()) {
-      const Status read = reader.read(file, at, part.data(), part.size()).status();
-      if (read.code() == RAFTCS_ERR_CORRUPT)
-        findings->push_back({true, name, at, read.text()});
-      else
-        RCS_TRY(read);
-    }
+  for (files::ScrubCursor cursor;;) {
+    const Result<uint64_t> read = reader.verify_next(&cursor);
+    if (read && *read > 0) continue;
+    if (read.status().code() != RAFTCS_ERR_CORRUPT) return read.status();
+    findings->push_back({true, name, cursor.offset, read.status().text()});
+    cursor.offset += reader.hashed_bytes();
   }
-  return Status::ok();
 }
 
 }  // namespace

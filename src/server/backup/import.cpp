@@ -138,7 +138,7 @@ Result<plugin::DirectoryReference> Importer::copy(const ImportSource& source) {
     if (file.kind == files::FileKind::copied) file.kind = files::FileKind::linked;
   RCS_ASSIGN(sealed,
              sealer.seal(draft, std::move(list), kLevelIndex.value, [] { return Status::ok(); }));
-  return plugin::DirectoryReference{files::id_of(kLevelIndex.value, sealed.list), source.bytes()};
+  return plugin::DirectoryReference{files::id_of(kLevelIndex.value, sealed.list), files::bytes_of(sealed.list)};
 }
 
 Result<Bytes> Importer::first_checkpoint(const plugin::DirectoryReference& copied) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "checkpoints/directory/file_blocks.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -73,10 +75,11 @@ Status ImportSource::copy_file(const std::string& name, uint64_t size,
   RCS_ASSIGN(copy, fs_->open(to + "/" + name, sys::OpenMode::create));
   std::vector<uint8_t> buffer(std::min(size, kImportedAtOnceBytes));
   for (uint64_t at = 0; at < size; at += buffer.size()) {
+    at = std::min(original->next_data(at), size - 1);  // the last byte sets the size
     const size_t wanted = std::min<uint64_t>(buffer.size(), size - at);
     RCS_ASSIGN(n, original->read_at(at, buffer.data(), wanted));
     if (n != wanted) return changed(name);
-    RCS_TRY(copy->write_at(at, buffer.data(), n));
+    RCS_TRY(files::write_sparse(*copy, size, at, buffer.data(), n));
     copy->write_back(at, n);
   }
   return Status::ok();
@@ -88,6 +91,9 @@ Status ImportSource::copy_to(const std::string& to) const {
   for (const auto& [name, info] : entries_) {  // a directory precedes its entries
     copied = info.kind == sys::FileInfo::Kind::directory ? fs_->create_directory(parent + name)
                                                          : copy_file(name, info.size, to);
+    // The engine opens the copy, even if the original was protected against writes.
+    const uint16_t owner = info.kind == sys::FileInfo::Kind::directory ? 0700 : 0600;
+    if (copied.is_ok() && info.mode != 0) copied = fs_->set_mode(parent + name, info.mode | owner);
     if (!copied.is_ok()) break;
   }
   RCS_TRY(check_unchanged());  // a change may be why the copy has failed

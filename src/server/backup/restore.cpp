@@ -98,8 +98,8 @@ Result<raft::SnapshotMeta> copy_snapshot(storage::DataDir& dir, storage::Snapsho
 
 Status copy_files(sys::FileSystem& fs, const std::string& directory, CheckedBackup& backup) {
   for (const ServiceFiles& each : backup.files)
-    RCS_TRY(files::store_stream(fs, files_of(directory, each.service), each.at.value, each.list,
-                                reader_of(backup, each)));
+    RCS_TRY(files::store_of(each.list.kind(), fs, files_of(directory, each.service))
+                ->restore(each.at.value, stream_of(backup, each)));
   for (const storage::BackedUpLibrary& each : backup.file.files.libraries)
     RCS_TRY(write_library_record(fs, files_of(directory, ServiceNum(each.service)),
                                  {each.plugin_version, each.apply_version}));

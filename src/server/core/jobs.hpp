@@ -21,6 +21,7 @@
 #include "rsm/idempotency_keys.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
+#include "checkpoints/checkpoint_store.hpp"
 #include "checkpoints/home.hpp"
 #include "storage/backup_format.hpp"
 #include "storage/data_dir.hpp"
@@ -133,13 +134,9 @@ struct ApplyMeasure {  // the state of a service, for who wants to drop it
 };
 struct ApplyFiles {  // state files that come from another member (transfers/files_receiver.hpp)
   uint64_t round = 0;
-  Index at;
-  bool begins = false;
-  bool doubts = false;  // with begins: what is here may be damaged
-  Index keep;           // with begins: the state that stays; none: all may go
-  std::optional<uint64_t> own_digest;  // of `keep`, which is repaired in place if possible
+  std::optional<files::ReceivePlan> begins;  // then `data` is the list, and otherwise an answer
   Bytes data;
-  uint64_t window_bytes = 0;  // of a directory: how much may be requested and not received
+  uint64_t window_bytes = 0;  // how much may be requested and not received
   bool is_engine_corrupt = false;  // at the sender, so the copy may be corrupt too
 };
 struct ApplyAdvance {  // a decoupled service has a new checkpoint
@@ -235,21 +232,18 @@ struct OffersFound {
   uint64_t token = 0;
   std::vector<wire::TypeOffer> types;
 };
-struct FilesTaken {
+struct FilesTaken : files::CheckpointReceiver::State {
   uint64_t round = 0;
   Status status;
   std::vector<Bytes> asks;  // what is wanted next
-  bool is_complete = false;
-  uint64_t bytes = 0, bytes_all = 0;
-  uint64_t bytes_done = 0;  // of all: those that came, and those that were here
-  bool is_repaired = false;  // ApplyFiles::keep is intact, and nothing was copied
 };
 // Of a service's state files, as its lane has them.
 struct FilesState : files::Sizes {
   std::shared_ptr<const files::Activity> activity;  // of any thread; null: nobody has them open
   DurationNs pause_ns = 0;                          // of commands, when their last save began
-  bool has_directory = false;                       // the type has RAFTCS_SM_OWN_DIRECTORY
+  files::CheckpointKind kind = files::CheckpointKind::pages;
   std::string engine_marker{};  // the file's path, if the engine has reported corrupt data
+  Status hard_links{};          // not OK: it needs them, and the file system has none
 };
 // What state machines want of the leader.
 struct Wishes {
@@ -335,23 +329,21 @@ struct BackupRead {  // for a client (backup/backups.hpp)
   uint64_t reader = 0;          // chosen by the client
   bool releases = false;        // the client reads no more
   bool is_raw = false;          // the client takes the data without base64
+  files::ListFormat format = files::ListFormat::plain;
 };
 struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;
   ServiceNum service;
-  Index at;
-  Bytes ask;  // checkpoints/pages/copy.hpp; empty: the list
+  files::CheckpointId id;
+  Bytes ask;  // of a files::CheckpointReceiver; empty: the list
   uint64_t bytes_max = 1 << 20;
-  uint64_t manifest = 0;  // files::CheckpointId
+  files::ListFormat format = files::ListFormat::plain;
 };
 struct FilesScrub {  // state files are read again, from a page on
   ServiceNum service;
-  Index at;
-  uint32_t file = 0;
-  uint64_t page = 0;
-  uint64_t bytes = 0;  // at most
-  uint64_t manifest = 0;  // files::CheckpointId
-  std::string name{};     // of `file` in a directory, whose next checkpoint has other files
+  files::CheckpointId id;
+  files::ScrubCursor cursor;
+  uint64_t bytes = 0;     // it ends with the page or block that reaches this number
   bool is_check = false;  // for scrubbing/directory_checks.hpp
 };
 struct FilesSweep {  // of services that are not there any more; also closes all state files
@@ -383,9 +375,8 @@ struct SnapshotChunkWritten {
   storage::DataDir::ChunkWritten written;
   // The snapshot is whole but for its last chunk, and names these states of files, which are not
   // here. So the chunk was not written: that comes when they are.
-  std::map<ServiceNum, Index> lacks;
+  std::map<ServiceNum, files::CheckpointId> lacks;
   std::optional<SnapshotWriteChunk> later;
-  std::map<ServiceNum, uint64_t> manifests{};  // of those that are directories
 };
 struct Scrubbed {
   storage::ScrubSlice slice;

@@ -48,6 +48,7 @@ enum class FaultCode : uint8_t {
   worker_killed,    // repeatedly, at its memory limit or by a signal from outside
   checkpoint_slow,
   backlog_unwritten,  // so it stays in memory
+  no_hard_links,      // so no checkpoint of its directory can be received
 };
 constexpr const char* kFaultCodeNames[] = {"call_failed",
                                            "process_crashed",
@@ -82,7 +83,8 @@ constexpr const char* kFaultCodeNames[] = {"call_failed",
                                            "calls_delayed",
                                            "worker_killed",
                                            "checkpoint_slow",
-                                           "backlog_unwritten"};
+                                           "backlog_unwritten",
+                                           "no_hard_links"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

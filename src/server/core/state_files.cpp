@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/stream.hpp"
 #include "plugin/files_type.hpp"
 
 namespace raftcs::server {

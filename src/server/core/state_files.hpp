@@ -5,11 +5,17 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/checkpoint_reader.hpp"
+#include "checkpoints/checkpoint_store.hpp"
 #include "plugin/directory_type.hpp"
 #include "rsm/snapshot.hpp"
 
 namespace raftcs::server {
+
+// From this level, directories are sent with the extended list: see files::ListFormat.
+constexpr uint32_t kLevelExtendedLists = 12;
+inline files::ListFormat list_format_at(uint32_t level) {
+  return level >= kLevelExtendedLists ? files::ListFormat::extended : files::ListFormat::plain;
+}
 
 inline files::Where files_of(const std::string& directory, ServiceNum service) {
   return files::of_service(directory, service.value);

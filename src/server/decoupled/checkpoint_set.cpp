@@ -47,6 +47,7 @@ void CheckpointSet::set_latest(Checkpoint checkpoint) {
   if (copied_bytes() > 0) superseded_.push_back({latest_.at, copied_bytes()});
   latest_ = std::move(checkpoint);
   directory_ = directory_of(latest_.base);
+  if (directory_) note_kind(directory_->id.kind());
 }
 
 void CheckpointSet::pin(Pin holder, Index at) {

@@ -6,6 +6,7 @@
 // so each is deleted as soon as nobody needs it.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <optional>
@@ -34,8 +35,10 @@ class CheckpointSet {
   // Of the latest checkpoint, if that is a directory.
   const std::optional<plugin::DirectoryReference>& directory() const { return directory_; }
   // The service has its own directory, though perhaps no checkpoint of it yet.
-  bool has_directory() const { return is_directory_type_ || directory_; }
-  void set_directory_type() { is_directory_type_ = true; }
+  bool has_directory() const { return kind_ == files::CheckpointKind::directory; }
+  files::CheckpointKind kind() const { return kind_; }
+  // A service may migrate to its own directory, but never back.
+  void note_kind(files::CheckpointKind kind) { kind_ = std::max(kind_, kind); }
   void pin(Pin holder, Index at);
   void unpin(Pin holder) { pins_.erase(holder); }
   void snapshot_written();
@@ -103,7 +106,7 @@ class CheckpointSet {
   const Options* options_;
   Checkpoint latest_;
   std::optional<plugin::DirectoryReference> directory_;
-  bool is_directory_type_ = false;
+  files::CheckpointKind kind_ = files::CheckpointKind::pages;
   std::deque<Layer> superseded_;  // earlier directories, with their copied bytes
   // Whether the node's snapshot references a directory that was replaced at the same index.
   enum class Replaced : uint8_t { no, yes, until_next_snapshot } replaced_ = Replaced::no;

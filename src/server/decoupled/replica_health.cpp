@@ -183,6 +183,7 @@ std::optional<ServiceFault> ServiceReplica::serving_fault() const {
   if (!backlog_failure_.is_ok())
     return ServiceFault{FaultCode::backlog_unwritten,
                         backlog_failure_.with_context("its backlog cannot be written to disk")};
+  if (!hard_links_.is_ok()) return ServiceFault{FaultCode::no_hard_links, hard_links_};
   if (node_.now < checkpoints_.slow_at()) return std::nullopt;
   return ServiceFault{
       FaultCode::checkpoint_slow,
@@ -200,7 +201,9 @@ std::string ServiceReplica::corruption_advice() const {
 }
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {
-  if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error ||
+      found.code == FaultCode::no_hard_links)
+    return {};
   // Corrupt data can also make a good command crash or hang, so none is to be skipped.
   const bool is_of_call = found.code == FaultCode::stalled ||
                           found.code == FaultCode::process_crashed ||

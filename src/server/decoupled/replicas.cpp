@@ -331,7 +331,7 @@ Result<Index> Replicas::given(ServiceNum service) const {
     return Status(RAFTCS_ERR_BAD_STATE,
                   "service '" + context_.info(service).name + "' has no state files");
   if (const auto state = node_.state_files.find(service);
-      state != node_.state_files.end() && state->second.has_directory)
+      state != node_.state_files.end() && state->second.kind == files::CheckpointKind::directory)
     return Status(RAFTCS_ERR_BAD_STATE, "service '" + context_.info(service).name +
                                             "' has its own directory, and no state files");
   if (const auto fault = replica->fault()) return fault->status;

@@ -1,8 +1,10 @@
 // service_home.cpp: see service_home.hpp.
 #include "server/decoupled/service_home.hpp"
 
+#include <algorithm>
 #include <utility>
 
+#include "checkpoints/directory/directory_root.hpp"
 #include "server/core/library_record.hpp"
 
 namespace raftcs::server {
@@ -52,6 +54,12 @@ Status ServiceHome::note_library() {
   if (is_assumed_ && has_new_command_ && recorded_)
     is_assumed_ = !write_library_record(*home_.fs, home_.where, *recorded_).is_ok();
   return Status::ok();
+}
+
+Status ServiceHome::check_hard_links() {
+  if (!runs_directory()) return Status::ok();
+  if (!hard_links_) hard_links_ = files::DirectoryRoot::of(home_.where).check_hard_links(*home_.fs);
+  return hard_links_->code() == RAFTCS_ERR_UNSUPPORTED ? *hard_links_ : Status::ok();
 }
 
 void ServiceHome::warn(const std::string& text) {
@@ -108,8 +116,8 @@ bool ServiceHome::may_run(const std::string& type_id, const raftcs_sm_type_t* ty
   other_library_.clear();
   verdict_ = EngineVerdict::Kind::runs;
   if (type == nullptr) return true;
-  runs_directory_ = (type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
-  has_directory_ = has_directory_ || runs_directory_;
+  last_kind_ = files::kind_of_type(type->flags);
+  kind_ = std::max(kind_, last_kind_);
   const rsm::TypeOrigin origin = types_.origin(type_id);
   runs_ = {origin.version, type->apply_version_max};
   file_ = origin.file;

@@ -48,8 +48,11 @@ class ServiceHome final : public rsm::TypeSource {
   // Records the library. Call before each checkpoint.
   Status note_library();
   EngineVerdict::Kind verdict() const { return verdict_; }  // on the plugin that was found last
-  bool has_directory() const { return has_directory_; }     // any type that was found has one
-  bool runs_directory() const { return runs_directory_; }   // the type that was found last has one
+  files::CheckpointKind kind() const { return kind_; }      // a directory if any type found has one
+  bool has_directory() const { return kind_ == files::CheckpointKind::directory; }
+  bool runs_directory() const { return last_kind_ == files::CheckpointKind::directory; }
+  // Not OK: the type that was found last needs hard links, and the file system has none.
+  Status check_hard_links();
 
   const raftcs_sm_type_t* find(const std::string& type_id) override { return types_.find(type_id); }
   const raftcs_sm_type_t* find_for(const std::string& type_id,
@@ -87,7 +90,8 @@ class ServiceHome final : public rsm::TypeSource {
   bool is_assumed_ = false;       // see LibraryRecord
   bool has_new_command_ = false;  // one that was not in the log at startup
   bool has_warned_ = false;
-  bool has_directory_ = false, runs_directory_ = false;
+  files::CheckpointKind kind_ = files::CheckpointKind::pages, last_kind_ = kind_;
+  std::optional<Status> hard_links_;  // once probed
   std::string other_library_;  // why the plugin found last may not run; empty if it may
 };
 

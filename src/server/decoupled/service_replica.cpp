@@ -73,9 +73,9 @@ ServiceReplica::ServiceReplica(ReplicaContext& context, const rsm::Beginning& fr
 
 void ServiceReplica::reset(const rsm::Beginning& from) {
   const bool has_fault = fault().has_value();
-  const bool has_directory = checkpoints_.has_directory();
+  const files::CheckpointKind kind = checkpoints_.kind();
   checkpoints_ = CheckpointSet(node_.options, {from.at, from.base});
-  if (has_directory) checkpoints_.set_directory_type();
+  checkpoints_.note_kind(kind);
   replies_ = ReplyLedger(from, context_.log_at_start);
   engines_ = from.engines;
   backlog_ = {};
@@ -275,7 +275,8 @@ void ServiceReplica::executed(ServiceDone& done) {
 
   checkpoints_.set_files(done.files);
   engine_marker_ = done.files.engine_marker;
-  if (done.files.has_directory) checkpoints_.set_directory_type();
+  hard_links_ = done.files.hard_links;
+  checkpoints_.note_kind(done.files.kind);
   if (checkpoints_.is_in_progress() && has_progressed)
     throttle_.worked(done.took_ns, done.files.changed_bytes, node_.now);
   FilesState& files = node_.edit(Owner<ServiceReplica>()).state_files[service_];

@@ -173,6 +173,7 @@ class ServiceReplica {
   std::vector<rsm::EngineChange> engines_;
   Status corruption_;
   std::string engine_marker_;  // see FilesState
+  Status hard_links_;          // see FilesState
   Status backlog_failure_;     // of the last write to its files, while the backlog needs them
   PruneCheckpoints pruned_;    // the last such job
   uint64_t backlog_memory_bytes_ = 0;  // of the last ApplyBacklogLimit

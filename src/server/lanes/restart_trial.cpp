@@ -31,6 +31,7 @@ class TypesWithoutHome final : public rsm::TypeSource {
 
 // The built-in types are known to restart, and a trial would delay the start of each new cluster.
 Status try_restart(ServiceHome& home, const rsm::CreateService& op) {
+  RCS_TRY(home.check_hard_links());
   const raftcs_sm_type_t* type = home.find(op.type);
   if (type == nullptr || (type->flags & RAFTCS_SM_ON_DISK) == 0 ||
       op.type.starts_with("org.raftcs.") || home.home().sizes.bytes > kTrialFilesBytesMax)

@@ -132,7 +132,8 @@ void ServiceExecutor::refuse(ServiceJob&& job, const Status& why, ServiceDone* o
 void ServiceExecutor::report(ServiceDone* out) {
   out->epoch = epoch_;
   out->applied = machine_.applied();
-  out->files = {home_.home().sizes, home_.home().activity, 0, home_.has_directory()};
+  out->files = {home_.home().sizes, home_.home().activity, 0, home_.kind()};
+  out->files.hard_links = home_.check_hard_links();
   if (!home_.has_directory() || !may_be_corrupt_) return;
   const files::DirectoryRoot root = files::DirectoryRoot::of(home_.home().where);
   may_be_corrupt_ = root.is_engine_corrupt(*home_.home().fs);

@@ -49,10 +49,7 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
     auto lacks = lacking(chunk_job);
     done.status = lacks.status();
     if (!lacks) return done;
-    for (const ServiceFiles& each : *lacks) {
-      done.lacks[each.service] = each.at;
-      if (each.list.is_directory()) done.manifests[each.service] = each.list.digest;
-    }
+    for (const ServiceFiles& each : *lacks) done.lacks[each.service] = each.id();
   }
   if (!done.lacks.empty()) {
     done.later = std::move(chunk_job);
@@ -93,7 +90,7 @@ Result<std::vector<ServiceFiles>> SnapshotLane::lacking(const SnapshotWriteChunk
     // pages, because an interrupted merge may have overwritten them.
     const bool is_reliable = staying != job.staying.end()
                                  ? staying->second == each.at
-                                 : each.list.is_directory() || job.fetched.contains(each.service);
+                                 : each.list.kind() == files::CheckpointKind::directory || job.fetched.contains(each.service);
     const auto reader = files_.reopen(each.service, each.id());
     if (!is_reliable || !reader || (*reader)->list().digest != each.list.digest)
       lacks.push_back(each);

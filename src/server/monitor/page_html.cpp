@@ -103,6 +103,7 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   stalled: 'a call has not returned', checkpoint_failed: 'its checkpoints keep failing',
   engine_corrupt: 'its engine reports corrupt data', checkpoint_slow: 'a checkpoint takes long',
   backlog_unwritten: 'its backlog cannot be written',
+  no_hard_links: 'its file system has no hard links',
   deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing',
   deployment_held: 'its new code is held', deployment_pending: 'its new code lacks a majority',
   timers_paused: 'its timers are paused', timers_late: 'its timers are late',

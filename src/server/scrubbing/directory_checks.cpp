@@ -35,17 +35,16 @@ void DirectoryChecks::queried(const std::vector<QueryDone>& queries, Mono now) {
 }
 
 void DirectoryChecks::suspect(ServiceNum service, Mono now) {
-  if (replicas_.latest_id(service).manifest == 0) return;
+  if (replicas_.latest_id(service).kind() != files::CheckpointKind::directory) return;
   Check& check = checks_[service];
   if (check.phase == Check::Phase::resting) check.phase = Check::Phase::due;
   tick(now);
 }
 
 void DirectoryChecks::read_on(FilesScrub slice) {
-  const files::CheckpointId id = replicas_.latest_id(slice.service);
-  if (id.manifest == 0) return void(checks_.erase(slice.service));  // it was dropped
-  slice.at = Index(id.index);
-  slice.manifest = id.manifest;
+  slice.id = replicas_.latest_id(slice.service);
+  if (slice.id.kind() != files::CheckpointKind::directory)  // it was dropped
+    return void(checks_.erase(slice.service));
   slice.bytes = kCheckSliceBytes;
   slice.is_check = true;
   node_.out.snapshot.push_back(std::move(slice));
@@ -74,7 +73,7 @@ Mono DirectoryChecks::next() const {
 void DirectoryChecks::read(const FilesScrubbed& done, Mono now) {
   const FilesScrub& slice = done.next;
   const bool is_latest =
-      replicas_.latest_id(slice.service) == files::CheckpointId{slice.at.value, slice.manifest};
+      replicas_.latest_id(slice.service) == slice.id;
   if (!done.is_over && (done.status.is_ok() || !is_latest)) return read_on(slice);
   Check& check = checks_.at(slice.service);
   check.phase = Check::Phase::resting;

@@ -23,10 +23,9 @@ void FilesScrubbing::recheck(Mono now) {
   recheck_at_ = now + kScrubLaterNs;
   for (auto it = corrupt_.begin(); it != corrupt_.end();) {
     FilesScrub place = (it++)->second;
-    place.at = replicas_.begins_at(place.service);
-    place.manifest = replicas_.latest_id(place.service).manifest;
+    place.id = replicas_.latest_id(place.service);
     place.bytes = 1;
-    if (place.at) {
+    if (place.id.index != 0) {
       ++rechecks_;
       node_.out.snapshot.push_back(place);
     } else {
@@ -49,10 +48,11 @@ bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
       !replicas_.staying().contains(slice.service))
     return false;
   not_found_ = slice;
-  if (before.service != slice.service || before.at != slice.at || before.manifest != slice.manifest)
+  if (before.service != slice.service || before.id != slice.id)
     return false;
-  const auto current = replicas_.checkpoint_covering(slice.service, slice.at);
-  return current && current->at == slice.at && references_files(current->base);
+  const Index at(slice.id.index);
+  const auto current = replicas_.checkpoint_covering(slice.service, at);
+  return current && current->at == at && references_files(current->base);
 }
 
 void FilesScrubbing::tick(Mono now) {
@@ -73,8 +73,7 @@ void FilesScrubbing::tick(Mono now) {
     return;
   }
   place_.service = todo_.back();
-  place_.at = replicas_.begins_at(place_.service);
-  place_.manifest = replicas_.latest_id(place_.service).manifest;
+  place_.id = replicas_.latest_id(place_.service);
   place_.bytes = kSliceBytes;
   at_ = Mono::never();
   node_.out.snapshot.push_back(place_);

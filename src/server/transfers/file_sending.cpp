@@ -108,9 +108,9 @@ void FileTransfers::read_failed(ServiceNum service, Index at, const Status& why,
 
 std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) {
   // The receiver would stop its instance for a transfer that cannot finish.
-  if (corrupt_.contains(service) && replicas_.latest_id(service).manifest != 0) return std::nullopt;
-  const auto repair = wanted_.find(service);
-  if (repair != wanted_.end() && repair->second.own) {
+  if (corrupt_.contains(service) && replicas_.latest_id(service).kind() == files::CheckpointKind::directory) return std::nullopt;
+  const auto repair = incoming_.find(service);
+  if (repair != incoming_.end() && repair->second.own) {
     const Checkpoint& own = *repair->second.own;
     if (own.at >= least && own.at == replicas_.begins_at(service)) return own;
   }
@@ -135,18 +135,19 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
     f.manifest = manifest_of(offered->base);
   }
   if (!is_available({{f.service, f.index}})) return refuse(RAFTCS_ERR_NOT_FOUND);
+  const files::CheckpointId id = checkpoint_of(f);
+  const bool is_directory = id.kind() == files::CheckpointKind::directory;
   const bool is_of_snapshot = holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
   if (is_of_snapshot && f.what == wire::FilesPart::state)
     node_.raft.snapshot_stage_reached(e.from, stage_of(f.service, 0));
   // No chunk renews the holds for the other services while the snapshot thread is busy.
-  if (is_of_snapshot && f.manifest != 0)
+  if (is_of_snapshot && is_directory)
     holds_.renew_all(HoldKind::snapshot, e.from.value, now + kKeptNs);
   // Another leader's directory has the same index if the service was idle.
   const bool must_exist =
       offered ? references_files(offered->base)
               : is_of_snapshot &&
-                    (f.manifest == 0 || replicas_.latest_id(f.service) ==
-                                            files::CheckpointId{f.index.value, f.manifest});
+                    (!is_directory || replicas_.latest_id(f.service) == id);
   auto& hold = holds_.renew({f.service, f.index, HoldKind::member, e.from.value}, now + kKeptNs);
   if (offered) hold.base = offered->base;
   update_pins(now);
@@ -160,9 +161,9 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
   FilesRead job;
   job.token = ++count_;
   job.service = f.service;
-  job.at = f.index;
+  job.id = id;
   job.bytes_max = bytes_max;
-  job.manifest = f.manifest;
+  job.format = list_format_at(node_.cluster_level);
   if (f.what == wire::FilesPart::pages) job.ask = std::move(request);
   askers_[job.token] = {e.from, std::move(f), must_exist};
   node_.out.snapshot.push_back(std::move(job));
@@ -178,7 +179,8 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   const ServiceReplica* replica = replicas_.find(answer.service);
   answer.is_engine_corrupt = replica != nullptr && replica->is_engine_corrupt();
   send(to, answer);
-  if (answer.manifest != 0 &&
+  const bool is_directory = checkpoint_of(answer).kind() == files::CheckpointKind::directory;
+  if (is_directory &&
       holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))
     node_.raft.snapshot_stage_reached(to, stage_of(answer.service, done.bytes_done));
   if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
@@ -195,7 +197,7 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
       read_failed(answer.service, answer.index, done.status, now);
   }
   if (done.status.is_ok() && answer.what == wire::FilesPart::begin) return;  // its base follows
-  if (done.status.is_ok() && answer.manifest != 0) return;  // an earlier piece may be asked again
+  if (done.status.is_ok() && is_directory) return;  // an earlier piece may be asked again
   holds_.renew({answer.service, answer.index, HoldKind::member, to.value}, now);
   update_pins(now);
 }

@@ -32,10 +32,9 @@
 #include <set>
 #include <vector>
 
-#include "base/part_size.hpp"
 #include "server/transfers/file_holds.hpp"
 #include "server/decoupled/files_facts.hpp"
-#include "server/transfers/piece_window.hpp"
+#include "server/transfers/transfer.hpp"
 #include "server/decoupled/replicas.hpp"
 #include "wire/files_codec.hpp"
 
@@ -75,37 +74,12 @@ class FileTransfers {
 
  private:
   static constexpr uint64_t kPartBytesMax = 1 << 20;
-  static constexpr DurationNs kAnswerNs = 2 * kNsPerSecond;
+  using ForSnapshot = Transfer::ForSnapshot;
 
-  struct Wanted {
-    NodeId from;
-    uint64_t round = 0;
-    bool doubts = false;
-    bool is_exact = false;          // a snapshot needs exactly the checkpoint `at`
-    Mono again_at = Mono::never();  // retry time; never while the worker thread has a part
-    Mono asked_at;
-    DurationNs latency_ns = 0;          // the shortest round trip of this round
-    DurationNs timeout_ns = kAnswerNs;  // then another member is asked
-    std::optional<Checkpoint> own;      // the local checkpoint that is being repaired
-    Index least;                        // not 0: the backlog up to here has overflowed
-    Index at;
-    uint64_t manifest = 0;           // not 0: the checkpoint is a directory
-    int resumptions = 0;             // of a directory: how often the same member is asked again
-    bool is_engine_corrupt = false;  // at the sender
-    size_t parts_at_worker = 0;
-    PieceWindow window;
-    Bytes list;
-    std::vector<uint8_t> rest;  // the part of the checkpoint that is not in state files
-    uint64_t rest_bytes = 0;
-    uint64_t bytes_done = 0, bytes_all = 0;  // both are 0 until the file list has arrived
-    std::unique_ptr<Wanted> later;  // a request for only `at` and `rest` of a later checkpoint
-    bool is_later = false;          // this is another request's `later`
-  };
   struct Install {
     SnapshotWriteChunk last;
-    std::map<ServiceNum, Index> states;
-    std::map<ServiceNum, Index> lacking;  // the first one is being fetched
-    std::map<ServiceNum, uint64_t> manifests;
+    std::map<ServiceNum, files::CheckpointId> states;
+    std::map<ServiceNum, files::CheckpointId> lacking;  // the first one is being fetched
     int unanswered = 0;
     bool is_of(const raft::SnapshotMeta& snapshot) const {
       return last.write.chunk.meta == snapshot;
@@ -123,17 +97,22 @@ class FileTransfers {
   };
 
   NodeId next_member(NodeId after) const;
-  void took(ServiceNum service, Wanted&& wanted);
+  Transfer& add(ServiceNum service, Transfer::Purpose purpose);  // replaces any other
+  void stored(ServiceNum service, Transfer& transfer, const FilesTaken& taken, Mono now);
+  void complete(ServiceNum service);
   void give_up_install(const std::string& why, Mono now);
   void fetch_next_lacking(NodeId from, Mono now);
   void end_install();
-  void begin(ServiceNum service, Wanted& wanted, Mono now);
-  void retry(ServiceNum service, Wanted& wanted, Mono now);
-  void pass_to_worker(ServiceNum service, Wanted& wanted, ApplyFiles part);
-  void ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data, Mono now);
-  void answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& files, Mono now);
-  void go_on(ServiceNum service, Wanted& wanted, Mono now);
-  bool is_queued(ServiceNum service) const;  // requires: it is in wanted_
+  void drop_snapshot_transfers();
+  void begin(ServiceNum service, Transfer& transfer, Mono now);
+  void retry(ServiceNum service, Transfer& transfer, Mono now);
+  void pass_to_worker(ServiceNum service, Transfer& transfer, ApplyFiles part);
+  void ask_for_list(ServiceNum service, Transfer& transfer, wire::FilesPart what, Mono now);
+  void ask(ServiceNum service, const Transfer& transfer, wire::FilesPart what, Bytes data = {});
+  void answered(ServiceNum service, Transfer& transfer, wire::PeerFiles&& files, Mono now);
+  void answered_late(Transfer& transfer, NodeId from, const wire::PeerFiles& files, Mono now);
+  void proceed(ServiceNum service, Transfer& transfer, Mono now);
+  bool is_queued(ServiceNum service) const;  // requires: it is in incoming_
   uint64_t part_bytes() const;
   std::optional<ServiceNum> repair_due() const;
 
@@ -149,11 +128,11 @@ class FileTransfers {
   NodeState& node_;
   Replicas& replicas_;
   uint64_t count_ = 0;
-  std::map<ServiceNum, Wanted> wanted_;
+  std::map<ServiceNum, Transfer> incoming_;
   std::optional<Install> install_;
-  raft::SnapshotMeta incoming_;   // of the last chunk that went to the snapshot thread
+  raft::SnapshotMeta snapshot_;   // of the last chunk that went to the snapshot thread
   std::set<ServiceNum> corrupt_;  // until repaired, also if a snapshot interrupts the repair
-  uint64_t in_flight_bytes_ = kSmallestPartBytes;  // limit for the parts of all services together
+  TransferWindow pages_window_ = TransferWindow::of_one_part(kPartBytesMax);  // of all services
   FileHolds holds_;
   Mono poll_at_ = Mono::never();      // for the end of a snapshot transfer
   std::map<uint64_t, Asker> askers_;  // reads that the snapshot thread is running

@@ -1,16 +1,12 @@
-// files_receiver.hpp: receives a decoupled service's state files from another member
-// (transfers/file_transfers.hpp).
+// files_receiver.hpp: runs the rounds of a transfer (transfer.hpp) on the disk.
 //
 // Threads: the service's worker thread. Requires: no instance has the files open.
 #pragma once
 
 #include <memory>
-#include <optional>
 
-#include "checkpoints/pages/copy.hpp"
-#include "checkpoints/directory/directory_copy.hpp"
+#include "checkpoints/checkpoint_store.hpp"
 #include "checkpoints/home.hpp"
-#include "checkpoints/pages/repair.hpp"
 #include "server/core/jobs.hpp"
 
 namespace raftcs::server {
@@ -19,21 +15,16 @@ class FilesReceiver {
  public:
   explicit FilesReceiver(files::Home& home) : home_(home) {}
   FilesTaken take(const ApplyFiles& job);
-  void end();
+  void end() { resume(std::nullopt); }
 
  private:
-  Status begin();
-  Status begin_copy();
-  Result<files::CopyRequest> next(const std::optional<files::CopyPart>& part);
-  Result<Bytes> go_on(const ApplyFiles& job);
-  Status go_on_with_directory(const ApplyFiles& job, FilesTaken* done);
+  void resume(const std::optional<files::CheckpointId>& next);
+  Status begin(const files::ReceivePlan& plan, const Bytes& list);
+  Status step(const ApplyFiles& job, FilesTaken* done);
 
   files::Home& home_;
-  ApplyFiles first_;  // the job that began this round
-  files::CopyList list_;
-  std::unique_ptr<files::Repair> repair_;  // at most one of these three is set
-  std::unique_ptr<files::Copy> copy_;
-  std::unique_ptr<files::DirectoryCopy> directory_;
+  uint64_t round_ = 0;
+  std::unique_ptr<files::CheckpointReceiver> receiver_;
 };
 
 }  // namespace raftcs::server

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 
 #include "checkpoints/directory/directory_root.hpp"
-#include "server/decoupled/service_home.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -54,42 +54,44 @@ bool FilesSender::empty_trash() {
   for (const std::string& name : *names)
     if (files::is_directory_root(name))
       files::DirectoryRoot{directory_ + "/" + name}.empty_trash(fs_, &budget_bytes);
-  std::erase_if(open_, [](const auto& each) { return each.second.id.manifest != 0; });
+  for (Readers* readers : {&sent_, &scrubbed_})  // a deleted file takes space while it is open
+    std::erase_if(readers->open, [](const auto& each) {
+      return each.second.id.kind() == files::CheckpointKind::directory;
+    });
   return budget_bytes == 0;
 }
 
-Result<files::CheckpointReader*> FilesSender::reader_of(ServiceNum service,
+Result<files::CheckpointReader*> FilesSender::reader_of(Readers& readers, ServiceNum service,
                                                         const files::CheckpointId& id) {
-  Open& open = open_[service];
+  Open& open = readers.open[service];
   open.used = ++uses_;
   if (open.reader == nullptr || open.id != id) {
     open.reader.reset();
     open.id = id;
-    auto reader = files::open_checkpoint(fs_, files_of(directory_, service), id);
+    auto reader = files::open_checkpoint(readers.fs, files_of(directory_, service), id);
     if (!reader) {
-      open_.erase(service);
+      readers.open.erase(service);
       return reader.status();
     }
     open.reader = std::move(*reader);
   }
-  if (open_.size() > kOpenMax)
-    open_.erase(std::min_element(open_.begin(), open_.end(), [](const auto& a, const auto& b) {
-      return a.second.used < b.second.used;
-    }));
-  return open_.at(service).reader.get();
+  if (readers.open.size() > kOpenMax)
+    readers.open.erase(
+        std::ranges::min_element(readers.open, {}, [](auto& each) { return each.second.used; }));
+  return readers.open.at(service).reader.get();
 }
 
 Result<files::CheckpointReader*> FilesSender::reopen(ServiceNum service,
                                                      const files::CheckpointId& id) {
-  open_.erase(service);
+  sent_.open.erase(service);
   return reader_of(service, id);
 }
 
 Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
-  RCS_ASSIGN(reader, reader_of(job.service, {job.at.value, job.manifest}));
-  done->bytes_all = files::bytes_before(reader->list(), UINT32_MAX, 0);
+  RCS_ASSIGN(reader, reader_of(job.service, job.id));
+  done->bytes_all = reader->bytes_all();
   if (job.ask.empty()) {
-    done->data = files::encode(reader->list());
+    done->data = files::encode(reader->list().in_format(job.format));
     return Status::ok();
   }
   RCS_ASSIGN(part, reader->answer(job.ask, job.bytes_max));
@@ -101,8 +103,8 @@ Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
 FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
   FilesScrubbed done = scrub_slice(job);
   const bool is_corrupt = done.status.code() == RAFTCS_ERR_CORRUPT;
-  if (job.manifest != 0 && (is_corrupt || (job.is_check && done.is_over)))
-    files::DirectoryRoot::of(files_of(directory_, job.service)).set_suspect(fs_, is_corrupt);
+  if (is_corrupt || (job.is_check && done.is_over))
+    files::store_of(job.id.kind(), fs_, files_of(directory_, job.service))->set_suspect(is_corrupt);
   return done;
 }
 
@@ -111,40 +113,24 @@ FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
 FilesScrubbed FilesSender::scrub_slice(const FilesScrub& job) {
   FilesScrubbed done;
   done.next = job;
+  std::map<ServiceNum, Open>& open = scrubbed_.open;
   // Only opening reads meta, the hashes and the layers' tables, so each pass opens the files.
-  if (job.file == 0 && job.page == 0) open_.erase(job.service);
-  const files::CheckpointId id{job.at.value, job.manifest};
-  for (bool is_new = !open_.contains(job.service) || open_.at(job.service).id != id;;) {
-    const auto reader = reader_of(job.service, id);
-    done.status = reader.status();
-    if (!reader) return done;
-    done.status = read_again(**reader, &done);
-    if (done.is_over) open_.erase(job.service);  // a merged layer takes space while it is open
-    if (done.status.code() != RAFTCS_ERR_CORRUPT || is_new) return done;
-    open_.erase(job.service);
-    is_new = true;
+  if (job.cursor.file == 0 && job.cursor.offset == 0) open.erase(job.service);
+  for (bool is_new = !open.contains(job.service) || open.at(job.service).id != job.id;;) {
+    const auto reader = reader_of(scrubbed_, job.service, job.id);
+    done.status = reader ? read_again(**reader, &done) : reader.status();
+    const bool is_corrupt = done.status.code() == RAFTCS_ERR_CORRUPT;
+    // A merged layer takes space while it is open, and a repair replaces files.
+    if (done.is_over || is_corrupt) open.erase(job.service);
+    if (!is_corrupt || std::exchange(is_new, true)) return done;
   }
 }
 
 Status FilesSender::read_again(files::CheckpointReader& reader, FilesScrubbed* done) {
-  const std::vector<files::CopyList::File>& all = reader.list().files;
-  FilesScrub& at = done->next;
-  if (reader.list().is_directory()) {
-    const auto found = std::ranges::lower_bound(all, at.name, {}, &files::CopyList::File::name);
-    at.file = static_cast<uint32_t>(found - all.begin());
-    if (found == all.end() || found->name != at.name) at.page = 0;
-  }
-  files::Page page;
-  for (; done->bytes < at.bytes; ++at.page) {
-    while (at.file < all.size() && at.page >= files::pages_of(all[at.file].size)) {
-      ++at.file;
-      at.page = 0;
-    }
-    done->is_over = at.file >= all.size();
-    if (done->is_over) return Status::ok();
-    at.name = all[at.file].name;
-    RCS_TRY(reader.read(at.file, at.page * files::kPageBytes, &page, sizeof page).status());
-    done->bytes += sizeof page;
+  while (done->bytes < done->next.bytes && !done->is_over) {
+    RCS_ASSIGN(bytes, reader.verify_next(&done->next.cursor));
+    done->bytes += files::pages_of(bytes) * files::kPageBytes;  // the disk reads no less
+    done->is_over = bytes == 0;
   }
   return Status::ok();
 }
@@ -154,7 +140,7 @@ FilesWereRead FilesSender::read(const FilesRead& job) {
   done.token = job.token;
   done.status = answer(job, &done);
   if (done.status.code() != RAFTCS_ERR_CORRUPT) return done;
-  open_.erase(job.service);  // a repair may have replaced the files
+  sent_.open.erase(job.service);  // a repair may have replaced the files
   done.status = answer(job, &done);
   return done;
 }

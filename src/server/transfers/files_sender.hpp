@@ -11,9 +11,11 @@
 #include <set>
 #include <string>
 
-#include "checkpoints/checkpoint_reader.hpp"
+#include "checkpoints/checkpoint_store.hpp"
+#include "checkpoints/uncached_disk.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/library_record.hpp"
+#include "server/core/state_files.hpp"
 
 namespace raftcs::server {
 
@@ -34,9 +36,14 @@ class FilesSender {
   void remove_dead_trials();
   // Deletes a part of what services with their own directory have discarded. True: there is more.
   bool empty_trash();
-  void close() { open_.clear(); }
+  void close() {
+    sent_.open.clear();
+    scrubbed_.open.clear();
+  }
   // The returned reader is valid until the next call.
-  Result<files::CheckpointReader*> reader_of(ServiceNum service, const files::CheckpointId& id);
+  Result<files::CheckpointReader*> reader_of(ServiceNum service, const files::CheckpointId& id) {
+    return reader_of(sent_, service, id);
+  }
   // Like reader_of(), but reopens the files: open ones stay readable after they are deleted.
   Result<files::CheckpointReader*> reopen(ServiceNum service, const files::CheckpointId& id);
 
@@ -46,13 +53,20 @@ class FilesSender {
     std::unique_ptr<files::CheckpointReader> reader;
     uint64_t used = 0;
   };
+  struct Readers {
+    sys::FileSystem& fs;
+    std::map<ServiceNum, Open> open{};
+  };
+  Result<files::CheckpointReader*> reader_of(Readers& readers, ServiceNum service,
+                                             const files::CheckpointId& id);
   Status answer(const FilesRead& job, FilesWereRead* done);
   FilesScrubbed scrub_slice(const FilesScrub& job);
   static Status read_again(files::CheckpointReader& reader, FilesScrubbed* done);
 
   sys::FileSystem& fs_;
   const std::string directory_;
-  std::map<ServiceNum, Open> open_;
+  files::UncachedDisk uncached_{fs_};
+  Readers sent_{fs_}, scrubbed_{uncached_};
   uint64_t uses_ = 0;
 };
 

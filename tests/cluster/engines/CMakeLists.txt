@@ -50,6 +50,16 @@ target_link_libraries(engine_buggy_node PRIVATE raftcs rcs_flags)
 set_target_properties(engine_buggy_node PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines)
 
+rcs_engine_plugin(tree tree.cpp)
+add_library(engine_no_links MODULE no_links.c)
+add_executable(engine_backup_program backup_program.c)
+target_link_libraries(engine_backup_program PRIVATE raftcs)
+set_target_properties(engine_no_links engine_backup_program PROPERTIES PREFIX ""
+  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines)
+
+rcs_engine_test(directories TRUE "" test_directories.py)
+rcs_engine_test(cached_corruption TRUE "" test_cached_corruption.py)  # needs root
 rcs_engine_test(bugs TRUE "" test_bugs.py)
 rcs_engine_test(lmdb LMDB_FOUND liblmdb-dev test_lmdb.py Isolated)
 rcs_engine_test(lmdb_in_process LMDB_FOUND liblmdb-dev test_lmdb.py InProcess)

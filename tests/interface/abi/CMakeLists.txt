@@ -37,6 +37,7 @@ if(Python3_FOUND AND TARGET raftcs)
             ${PROJECT_SOURCE_DIR}/include/raftcs_harness.h ${PROJECT_SOURCE_DIR}/include/raftcs_worker.h
             ${PROJECT_SOURCE_DIR}/include/raftcs_value.h ${PROJECT_SOURCE_DIR}/include/raftcs_call.h
             ${PROJECT_SOURCE_DIR}/include/raftcs_method.h ${PROJECT_SOURCE_DIR}/include/raftcs_watch.h
+            ${PROJECT_SOURCE_DIR}/include/raftcs_backup.h
             ${PROJECT_SOURCE_DIR}/src/capi/raftcs.map $<TARGET_FILE:raftcs>)
   add_test(NAME abi_golden
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/golden.py

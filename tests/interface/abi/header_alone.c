@@ -7,6 +7,7 @@
 #include "raftcs.h"
 #include "raftcs_call.h"
 #include "raftcs_kv_recipes.h"
+#include "raftcs_backup.h"
 #include "raftcs_watch.h"
 #endif
 int raftcs_abi_header_alone(void);

@@ -51,7 +51,7 @@ void check_list(const Bytes& bytes) {
   ++accepted;
   const Result<CopyList> again = files::decode_list(files::encode(*list));
   require(again && files::encode(*again).str() == files::encode(*list).str(), "a round trip");
-  if (!list->is_directory()) return;
+  if (list->kind() != files::CheckpointKind::directory) return;
   for (const CopyList::File& file : list->files)
     for (const char* part : {"//", "/./", "/../"})
       require(("/" + file.name + "/").find(part) == std::string::npos,
@@ -82,10 +82,12 @@ void check_piece(const Bytes& request) {
   const auto answer = (*reader)->answer(request, 0);
   if (!answer) return require(answer.status().code() == RAFTCS_ERR_MALFORMED, "another error");
   ++accepted;
-  const Result<files::Piece> piece = files::decode_piece(answer->data);
-  require(piece && piece->offset + piece->size <= sizeof kText &&
-              piece->data.view() == std::string_view(kText + piece->offset, piece->size),
-          "a piece has other bytes than its file");
+  const auto pieces = files::decode_pieces(answer->data);
+  require(pieces.is_ok(), "an answer is malformed");
+  for (const files::Piece& piece : *pieces)
+    require(piece.offset + piece.size <= sizeof kText &&
+                piece.data.view() == std::string_view(kText + piece.offset, piece.size),
+            "a piece has other bytes than its file");
 }
 
 void check_manifest(std::string bytes) {
@@ -109,6 +111,7 @@ void check_manifest(std::string bytes) {
 
 void make_seeds(const SeedSink& sink) {
   sink("list", '\0' + files::encode(sample().list).str());
+  sink("extended", '\0' + files::encode(sample().list.in_format(files::ListFormat::extended)).str());
   sink("entries", raw("\1\1\1a\2\0\3a/b\1\5\1c\0\0"));
   sink("piece", '\2' + files::encode(files::Piece{1, 2, 5}).str());
   sink("manifest", '\3' + manifest_without_checksum());

@@ -47,7 +47,7 @@ FENCES = [
     (re.compile(r'^boost/dll'), ('src/plugin/',), 'Boost.DLL'),
     (re.compile(r'^boost/(asio|beast(?!/core/detail/base64))'),
      ('src/http/', 'src/gateway/'), 'Boost.Beast'),
-    (re.compile(r'^nlohmann/'), ('src/server/', *PROGRAMS), 'nlohmann-json'),
+    (re.compile(r'^nlohmann/'), ('src/server/', 'src/capi/backup_', *PROGRAMS), 'nlohmann-json'),
     (re.compile(r'^toml\+\+|^toml'), ('src/config/', 'src/gateway/settings_file.cpp'),
      'toml++'),
     (re.compile(r'^(spdlog|fmt|CLI)/'), PROGRAMS, 'spdlog, fmt and CLI11'),

@@ -9,6 +9,7 @@
 
 #include "checkpoints/directory/directory_copy.hpp"
 #include "checkpoints/directory/directory_sealer.hpp"
+#include "checkpoints/page.hpp"
 #include "tests/support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {
@@ -115,7 +116,7 @@ void after_each_crash(const sim::SimDisk& disk, const std::function<void(sim::Si
 }
 
 Piece reply_to(DirectoryReader& sender, const Piece& request) {
-  return *decode_piece(sender.answer(encode(request), 0)->data);
+  return decode_pieces(sender.answer(encode(request), 0)->data)->at(0);
 }
 
 // Returns the number of bytes that were sent.
@@ -127,7 +128,7 @@ Result<uint64_t> receive(sim::SimDisk& disk, DirectoryReader& sender, uint64_t i
     for (const Piece& request : requests) RCS_TRY(copy->take(reply_to(sender, request)));
   }
   RCS_TRY(copy->finish());
-  return copy->bytes();
+  return copy->progress().bytes;
 }
 
 // --- sealing ------------------------------------------------------------------------------------
@@ -270,6 +271,23 @@ TEST(DirectoryReading, RefusesAMalformedList) {
   EXPECT_EQ(decode_list(encode(CopyList{7, {{"a"}}, 1})).status().code(), RAFTCS_ERR_MALFORMED);
 }
 
+TEST(DirectoryReading, RefusesAttributesThatDoNotFitTheList) {
+  const auto fits = [](std::vector<uint64_t> numbers) {
+    CopyList list{0, {{"a", 3 * kHashedBlockBytes + 1}, {"b"}}, 1};
+    ByteWriter out;
+    for (const uint64_t number : numbers) out.varint(number);
+    return decode_attributes(out.take_bytes(), &list);
+  };
+  EXPECT_TRUE(fits({0, 0777, 2, 0, 1, 1, 1, 0, 0600, 0}));
+  EXPECT_FALSE(fits({2, 0600, 0}));              // past the list
+  EXPECT_FALSE(fits({0, 04755, 0}));             // set-user-ID
+  EXPECT_FALSE(fits({0, 0600, 1, 0, 4}));        // past the last whole block
+  EXPECT_FALSE(fits({0, 0600, 1, 1, 0}));        // empty
+  EXPECT_FALSE(fits({0, 0600, 2, 0, 1, 0, 1}));  // adjacent
+  EXPECT_FALSE(fits({0, 0600, 1, UINT64_MAX, 2}));
+  EXPECT_FALSE(fits({0, 0600, UINT64_MAX}));
+}
+
 // --- receiving ----------------------------------------------------------------------------------
 
 class DirectoryReceiving : public ::testing::Test {
@@ -323,7 +341,9 @@ TEST_F(DirectoryReceiving, TakesPiecesOutOfOrderDuplicatedAndLost) {
     std::vector<Piece> on_the_way;
     for (int step = 0; !copy->is_complete(); ++step) {
       ASSERT_LT(step, 10'000);
-      if (on_the_way.empty() || r.chance(0.02)) copy->forget_requests();
+      if (on_the_way.empty() || r.chance(0.02)) {
+        ASSERT_TRUE(copy->resume(id));
+      }
       const auto requests = copy->next(r.between(1, 8) * 50'000);
       for (const Piece& request : *requests) on_the_way.push_back(reply_to(*sender, request));
       if (on_the_way.empty()) continue;
@@ -340,7 +360,60 @@ TEST_F(DirectoryReceiving, TakesPiecesOutOfOrderDuplicatedAndLost) {
 TEST_F(DirectoryReceiving, RequestsSeveralSmallFilesWithinTheSmallestWindow) {
   sim::SimDisk disk;
   const auto copy = DirectoryCopy::begin(disk, kRoot, 20, sender_->list()).value();
-  EXPECT_EQ(copy->next(64 << 10)->size(), 2u);  // those before "empty"
+  EXPECT_EQ(copy->next(64 << 10)->size(), 5u);  // all that are not empty
+}
+
+// Answers all requests of a round trip together. Returns the number of round trips.
+size_t receive_messages(sim::SimDisk& disk, DirectoryReader& sender, ListFormat format) {
+  const CopyList list = *decode_list(encode(sender.list().in_format(format)));
+  const auto copy = DirectoryCopy::begin(disk, kRoot, 30, list).value();
+  size_t trips = 0;
+  for (auto requests = *copy->requests(8 << 20); !requests.empty(); ++trips) {
+    EXPECT_LE(requests.size(), 16u);
+    for (const Bytes& request : requests) {
+      EXPECT_TRUE(format == ListFormat::extended || decode_pieces(request)->size() == 1);
+      EXPECT_TRUE(copy->take(sender.answer(request, 0)->data).is_ok());
+    }
+    requests = *copy->requests(8 << 20);
+  }
+  EXPECT_TRUE(copy->finish().is_ok());
+  return trips;
+}
+
+TEST_F(DirectoryReceiving, SmallFilesShareARoundTripIfTheSenderCanBatchThem) {
+  EngineFiles files;
+  for (uint64_t i = 0; i < 1'000; ++i) files[std::to_string(i)] = noise(i, i % 2 * 100);
+  const CheckpointId id = *other_.seal(30, files);
+  for (const auto& [format, trips] : {std::pair(ListFormat::plain, 32u), {ListFormat::extended, 1u}}) {
+    sim::SimDisk disk;
+    EXPECT_EQ(receive_messages(disk, *other_.reader(id), format), trips);
+    expect_files(disk, id, files);
+  }
+}
+
+TEST_F(DirectoryReceiving, FetchesNoHoleAndFindsTheHolesInAPlainTransfer) {
+  const std::string zeros(kHashedBlockBytes, '\0');
+  const EngineFiles files{{"map.sst", zeros + noise(1, 10) + zeros + zeros.substr(10)}};
+  const CheckpointId id = *other_.seal(30, files);
+  const std::vector<Hole> holes{{0, zeros.size()}, {2 * zeros.size(), 3 * zeros.size()}};
+  for (const ListFormat format : {ListFormat::plain, ListFormat::extended}) {
+    sim::SimDisk disk;
+    const size_t trips = receive_messages(disk, *other_.reader(id), format);
+    EXPECT_EQ(trips, 1u);
+    EXPECT_LT(disk.bytes_written(), 2 * kPageBytes);
+    disk.crash({});
+    EXPECT_EQ(DirectoryReader::open(disk, kRoot, id).value()->list().files[0].holes, holes);
+    expect_files(disk, id, files);
+  }
+  sim::SimDisk disk;
+  EXPECT_EQ(*receive(disk, *other_.reader(id), 30, 8 << 20), zeros.size());
+}
+
+TEST_F(DirectoryReceiving, GivesEqualFilesAnInodeEach) {
+  sim::SimDisk disk;
+  ASSERT_TRUE(receive(disk, *sender_, 20));
+  for (const char* name : {"/empty", "/empty.sst", "/sub/2.sst", "/sub/same.sst"})
+    EXPECT_EQ(disk.info(files_in(kRoot.checkpoint(id_)) + name)->links, 1u) << name;
 }
 
 TEST_F(DirectoryReceiving, FetchesEqualFilesOnce) {

@@ -19,6 +19,7 @@ class GradualUnlink : public testing::Test {
   void SetUp() override {
     const Descriptor file(::mkstemp(path_.data()));
     ASSERT_EQ(::pwrite(file.get(), "x", 1, kLastByte), 1);
+    ASSERT_EQ(::posix_fallocate(file.get(), 0, kLastByte), 0);
   }
   void expect_removed_whole() {
     uint64_t freed_bytes = 1;
@@ -30,6 +31,18 @@ class GradualUnlink : public testing::Test {
   static constexpr off_t kLastByte = kGradualUnlinkBytesMin;
   std::string path_ = testing::TempDir() + "raftcs-unlink-XXXXXX";
 };
+
+TEST_F(GradualUnlink, TakesNoStepsThroughAHole) {  // those would be 262,144 syncs
+  std::filesystem::resize_file(path_, uint64_t{1} << 40);
+  ASSERT_EQ(gradual_unlink(path_), 0);
+  EXPECT_FALSE(std::filesystem::exists(path_));
+}
+
+TEST_F(GradualUnlink, RemovesAFileThatIsMostlyAHoleAtOnce) {
+  std::filesystem::resize_file(path_, 1);
+  std::filesystem::resize_file(path_, 2 * kGradualUnlinkBytesMin);
+  expect_removed_whole();
+}
 
 TEST_F(GradualUnlink, FreesAnUnusedFileInStepsOnExt4AndXfs) {
   struct statfs volume;
@@ -47,6 +60,7 @@ TEST_F(GradualUnlink, AnOpenFileKeepsItsContents) {
   expect_removed_whole();
   char last = 0;
   EXPECT_EQ(::pread(reader.get(), &last, 1, kLastByte), 1);
+    ASSERT_EQ(::posix_fallocate(file.get(), 0, kLastByte), 0);
   EXPECT_EQ(last, 'x');
 }
 

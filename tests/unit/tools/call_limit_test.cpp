@@ -1,5 +1,5 @@
 // The number of calls that a transfer keeps in flight, on a simulated link.
-#include "cli/call_limit.hpp"
+#include "raftcs_detail/call_limit.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,6 +7,8 @@
 
 namespace tools::TEST_FILE {
 namespace {
+
+using raftcs::detail::CallLimit;
 
 struct Times {
   int64_t all_ms = 0, slowest_call_ms = 0;

@@ -43,13 +43,11 @@ TEST(FilesReceiver, FetchesThePagesThatAnInterruptedMergeHasOverwritten) {
 
   FilesReceiver receiver(home);
   ApplyFiles job;
-  job.begins = true;
-  job.at = Index(1);
-  job.keep = Index(2);
+  job.begins = files::ReceivePlan{.index = 1, .keep = 2};
   job.data = files::encode(files::list_of(**theirs));
   for (FilesTaken taken = receiver.take(job); !taken.is_complete; taken = receiver.take(job)) {
     ASSERT_TRUE(taken.status.is_ok()) << taken.status.text();
-    job.begins = false;
+    job.begins.reset();
     job.data =
         files::encode(*files::part_of(**theirs, *files::decode_copy_request(taken.asks.at(0))));
   }

@@ -28,7 +28,7 @@ TEST(FilesSender, ServesMoreServicesThanItKeepsOpen) {  // kOpenMax
     FilesRead job;
     job.token = i;
     job.service = ServiceNum(n);
-    job.at = Index(n);
+    job.id = {n};
     job.ask = files::encode(files::CopyRequest{0, 0, 1, {}});
     const FilesWereRead read = giver.read(job);
     EXPECT_EQ(read.token, i);
@@ -36,7 +36,7 @@ TEST(FilesSender, ServesMoreServicesThanItKeepsOpen) {  // kOpenMax
     ASSERT_TRUE(read.status.is_ok() && part) << read.status.text();
     EXPECT_EQ(std::string(reinterpret_cast<const char*>(part->pages.at(0).second.bytes)),
               "of " + std::to_string(n));
-    job.at = Index(100);
+    job.id = {100};
     EXPECT_FALSE(giver.read(job).status.is_ok());
   }
 }

@@ -101,7 +101,7 @@ TEST_F(LaneTest, ThePreviousPluginTakesCheckpointsAfterAFailedMigrationToADirect
   ServiceDone done;
   std::vector<ServiceJob> jobs{RestoreInstance{1, {}, {}, {}, {}, true}};
   lane.run(&jobs, &done);
-  ASSERT_TRUE(done.files.has_directory);
+  ASSERT_EQ(done.files.kind, files::CheckpointKind::directory);
 
   types.installed = *plugin::with_files(raftcs_sm::type_of<WithFiles>());
   rsm::OpsWriter ops;

@@ -1,4 +1,5 @@
 // call_limit.hpp: how many large calls a transfer keeps in flight. No I/O or clock.
+// The library and the command line share it.
 //
 // More calls fill a long link. On a thin link or a busy server they only queue, ahead of
 // keep-alives and towards their timeout. So the limit follows the time that replies take.
@@ -7,7 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace tools {
+namespace raftcs::detail {
 
 class CallLimit {
  public:
@@ -35,4 +36,4 @@ class CallLimit {
   int64_t calls_ = 1, shortest_ms_ = INT64_MAX;
 };
 
-}  // namespace tools
+}  // namespace raftcs::detail

@@ -1,12 +1,12 @@
 // The window of a directory's transfer follows the time that a whole window takes.
-#include "server/transfers/piece_window.hpp"
+#include "server/transfers/transfer_window.hpp"
 
 #include <gtest/gtest.h>
 
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-class PieceWindowTest : public testing::Test {
+class TransferWindowTest : public testing::Test {
  protected:
   static constexpr DurationNs kElectionNs = kNsPerSecond;
   static constexpr uint64_t kBytesMax = 1 << 20;
@@ -22,19 +22,19 @@ class PieceWindowTest : public testing::Test {
                  static_cast<DurationNs>(window_.bytes() * kNsPerSecond / bytes_per_second));
   }
 
-  PieceWindow window_{kBytesMax};
+  TransferWindow window_{kBytesMax};
   Mono now_{kNsPerSecond};
 };
 
-TEST_F(PieceWindowTest, DoublesOnAFastLinkUpToItsBound) {
-  EXPECT_EQ(window_.bytes(), PieceWindow::kFirstBytes);
+TEST_F(TransferWindowTest, DoublesOnAFastLinkUpToItsBound) {
+  EXPECT_EQ(window_.bytes(), TransferWindow::kFirstBytes);
   fill(1, 1 << 30);
-  EXPECT_EQ(window_.bytes(), 2 * PieceWindow::kFirstBytes);
+  EXPECT_EQ(window_.bytes(), 2 * TransferWindow::kFirstBytes);
   fill(10, 1 << 30);
   EXPECT_EQ(window_.bytes(), kBytesMax);
 }
 
-TEST_F(PieceWindowTest, ShrinksToHalfAnElectionTimeoutOfASlowLink) {
+TEST_F(TransferWindowTest, ShrinksToHalfAnElectionTimeoutOfASlowLink) {
   fill(10, 1 << 30);
   fill(1, 512 << 10);
   EXPECT_EQ(window_.bytes(), 256u << 10);
@@ -42,23 +42,23 @@ TEST_F(PieceWindowTest, ShrinksToHalfAnElectionTimeoutOfASlowLink) {
   EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
 }
 
-TEST_F(PieceWindowTest, TakesASecondOnAVerySlowLink) {
+TEST_F(TransferWindowTest, TakesASecondOnAVerySlowLink) {
   fill(5, 10'000);
   EXPECT_NEAR(static_cast<double>(window_.bytes()), 10'000, 10);
   fill(1, 1'000);
-  EXPECT_EQ(window_.bytes(), PieceWindow::kBytesMin);
+  EXPECT_EQ(window_.bytes(), TransferWindow::kBytesMin);
 }
 
-TEST_F(PieceWindowTest, DoesNotGrowWithSmallFilesOrDuplicates) {
+TEST_F(TransferWindowTest, DoesNotGrowWithSmallFilesOrDuplicates) {
   round_trip(16, 100, kNsPerMs);
   window_.answered(kSmallestPartBytes, 0, kElectionNs, now_);
-  EXPECT_EQ(window_.bytes(), PieceWindow::kFirstBytes);
+  EXPECT_EQ(window_.bytes(), TransferWindow::kFirstBytes);
   fill(1, 1 << 30);
-  EXPECT_EQ(window_.bytes(), 2 * PieceWindow::kFirstBytes);
+  EXPECT_EQ(window_.bytes(), 2 * TransferWindow::kFirstBytes);
 }
 
-TEST_F(PieceWindowTest, KeepsABoundBelowTheSmallestPart) {
-  window_ = PieceWindow(4'000);
+TEST_F(TransferWindowTest, KeepsABoundBelowTheSmallestPart) {
+  window_ = TransferWindow(4'000);
   fill(3, 1 << 30);
   EXPECT_EQ(window_.bytes(), 4'000u);
   fill(3, 100);

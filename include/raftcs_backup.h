@@ -1,4 +1,4 @@
-/* raftcs_backup.h: takes a backup of a running cluster. raftcs_backup_verify in raftcs.h checks one.
+/* raftcs_backup.h: takes a backup of a running cluster, which raftcs_backup_verify can check.
  * Guide: docs/operate/backup.md. */
 #ifndef RAFTCS_BACKUP_H
 #define RAFTCS_BACKUP_H
@@ -15,7 +15,7 @@ typedef enum raftcs_backup_step {
     RAFTCS_BACKUP_WARNING = 3, /* `data` is a sentence for the operator */
     RAFTCS_BACKUP_WAITING = 4, /* nothing has happened; a chance to cancel */
     RAFTCS_BACKUP_DONE = 5,    /* `data` is JSON: bytes, index, cluster and wall_time_ms */
-    RAFTCS_BACKUP_GAP = 6      /* with RAFTCS_BACKUP_SALVAGE: append `len` zeros for corrupt bytes */
+    RAFTCS_BACKUP_GAP = 6      /* with RAFTCS_BACKUP_SALVAGE: zeros for a corrupt page */
 } raftcs_backup_step_t;
 /* Runs on the caller's thread. Any status but OK ends the call with that status; after RESTART, it
  * ends with the member's failure instead. Return OK for a step that you do not know. */

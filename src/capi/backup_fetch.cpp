@@ -90,7 +90,8 @@ class BackupFetch {
     return {RAFTCS_ERR_UNREACHABLE, source + " is behind the leader"};
   }
 
-  Result<Json> ask(const std::string& member, const char* verb, const Json& args, int64_t timeout_ms);
+  Result<Json> ask(const std::string& member, const char* verb, const Json& args,
+                   int64_t timeout_ms);
   Result<Json> status_of(const std::string& member) {
     return ask(member, "status", Json::object(), client_.timeout_ms());
   }
@@ -250,7 +251,8 @@ auto BackupFetch::fetch_file(const std::string& source, std::optional<uint64_t> 
       begin += size;
     }
     const uint64_t end = begin + bytes;
-    RCS_TRY(read_parts({client_, source, "service_files_read", which, end}, begin, end, bytes, hold));
+    RCS_TRY(
+        read_parts({client_, source, "service_files_read", which, end}, begin, end, bytes, hold));
     return Json{{"index", state["index"]}, {"bytes", bytes}};
   }
   return Status(RAFTCS_ERR_TIMED_OUT, source + " has not checkpointed service " + options_.service);

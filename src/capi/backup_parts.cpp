@@ -64,8 +64,9 @@ Result<Bytes> BackupClient::ask(const std::string& member, const char* verb,
                                 const nlohmann::json& args, int64_t timeout_ms) const {
   const raftcs_call_options_t options = admin_options(timeout_ms);
   raftcs_event_t* event = nullptr;
-  const raftcs_status_t code = raftcs_client_admin_wait(
-      client_, member.empty() ? nullptr : member.c_str(), verb, args.dump().c_str(), &options, &event);
+  const raftcs_status_t code =
+      raftcs_client_admin_wait(client_, member.empty() ? nullptr : member.c_str(), verb,
+                               args.dump().c_str(), &options, &event);
   const AdminReply reply(event);
   return reply != nullptr ? data_of_reply(verb, *reply) : failure_of_verb(verb, code);
 }
@@ -142,7 +143,8 @@ nlohmann::json PartReader::arguments(uint64_t offset, uint64_t bytes_max) const 
 auto PartReader::read_alone(uint64_t offset, uint64_t bytes_max) -> Result<Part> {
   constexpr int kPartAttemptsMax = 20;
   for (int attempt = 1;; ++attempt) {
-    const auto reply = client_.ask(source_, verb_, arguments(offset, bytes_max), client_.timeout_ms());
+    const auto reply =
+        client_.ask(source_, verb_, arguments(offset, bytes_max), client_.timeout_ms());
     if (attempt == kPartAttemptsMax || !may_retry_part(reply.status())) return decode(reply);
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "checkpoints/directory/directory_checkpoints.hpp"
-#include "checkpoints/pages/page_checkpoints.hpp"
+#include "checkpoints/directory_checkpoints.hpp"
+#include "checkpoints/page_checkpoints.hpp"
 
 namespace raftcs::files {
 

@@ -1,6 +1,7 @@
-// checkpoint_store.hpp: a service's checkpoints on disk, as transfers, backups, scrubbing and checks
-// use them. Each kind has an implementation: pages/page_checkpoints.hpp sends the pages that differ,
-// and directory/directory_checkpoints.hpp whole files.
+// checkpoint_store.hpp: a service's checkpoints on disk, for transfers, backups and scrubbing.
+//
+// Each kind has an implementation: page_checkpoints.hpp sends the pages that differ, and
+// directory_checkpoints.hpp sends whole files.
 //
 // Threads: one at a time for each object. The service may run while a held checkpoint is read.
 #pragma once

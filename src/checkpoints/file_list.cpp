@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/directory/directory_manifest.hpp"
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/directory_manifest.hpp"
+#include "checkpoints/store.hpp"
 
 namespace raftcs::files {
 namespace {

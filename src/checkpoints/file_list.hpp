@@ -11,8 +11,8 @@
 namespace raftcs::files {
 
 enum class CheckpointKind : uint8_t {
-  pages,      // state files (pages/store.hpp), of which a service may have none
-  directory,  // a storage engine's own files (directory/directory_root.hpp)
+  pages,      // state files (store.hpp), of which a service may have none
+  directory,  // a storage engine's own files (directory_root.hpp)
 };
 
 struct CheckpointId {

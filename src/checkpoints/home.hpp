@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "checkpoints/file_list.hpp"
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs::files {

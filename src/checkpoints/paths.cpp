@@ -1,7 +1,7 @@
 // paths.cpp: see paths.hpp.
 #include "checkpoints/paths.hpp"
 
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 
 namespace raftcs::files {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "checkpoints/directory/directory_checkpoints.hpp"
-#include "checkpoints/pages/page_checkpoints.hpp"
+#include "checkpoints/directory_checkpoints.hpp"
+#include "checkpoints/page_checkpoints.hpp"
 
 namespace raftcs::files {
 
@@ -22,8 +22,8 @@ StreamLayout::StreamLayout(const CopyList& list) {
 }
 
 uint64_t StreamLayout::position_of(uint32_t file, uint64_t offset) const {
-  const auto extent = std::ranges::upper_bound(
-      extents_, std::pair(file, offset), {}, [](auto& e) { return std::pair(e.file, e.end); });
+  const auto extent = std::ranges::upper_bound(extents_, std::pair(file, offset), {},
+                                               [](auto& e) { return std::pair(e.file, e.end); });
   if (extent == extents_.end()) return bytes_;
   return extent->position + (extent->file == file ? offset - std::min(offset, extent->begin) : 0);
 }

@@ -294,7 +294,8 @@ raftcs_status_t Instance::snapshot(TakenSnapshot* out) {
   }
   // A concurrent snapshot needs memory and a thread, which the process may not have.
   // A directory's needs little, and would hold up commands until plugins.timeout_ms ends it.
-  if (about_.saves && (!supervision_.has_lost_save.exchange(false) || about_.kind == files::CheckpointKind::directory))
+  if (about_.saves && (!supervision_.has_lost_save.exchange(false) ||
+                       about_.kind == files::CheckpointKind::directory))
     saving_ = out->saving = save(about, files);
   if (out->saving != nullptr) return RAFTCS_OK;
   const Result<ReceivedMessage> word = complete([&] {
@@ -317,8 +318,9 @@ std::shared_ptr<SnapshotReceiver> Instance::save(const Image& about,
   std::shared_ptr<SnapshotReceiver> saving;
   const Result<ReceivedMessage> word = complete([&]() -> Result<ReceivedMessage> {
     const DurationNs timeout_ns =
-        about_.kind == files::CheckpointKind::directory ? kUnlimitedNs
-                             : launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
+        about_.kind == files::CheckpointKind::directory
+            ? kUnlimitedNs
+            : launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
     // Over ZeroMQ the parts would delay the I/O thread that carries all of the node's traffic.
     using Kind = net::IpcChannel::Kind;
     auto begun = SnapshotReceiver::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,

@@ -34,10 +34,10 @@ class Instance {
   struct About {  // describes the instance's type
     std::string type;
     uint32_t snapshot_version = 1;
-    bool has_streams = false;    // the program supports stream sockets for queries
-    bool saves = false;          // the program can write a snapshot concurrently with calls
-    bool has_queries = false;    // it answers batches of queries, and none concurrently
-    bool has_files = false;      // state files (checkpoints/home.hpp)
+    bool has_streams = false;  // the program supports stream sockets for queries
+    bool saves = false;        // the program can write a snapshot concurrently with calls
+    bool has_queries = false;  // it answers batches of queries, and none concurrently
+    bool has_files = false;    // state files (checkpoints/home.hpp)
     files::CheckpointKind kind = files::CheckpointKind::pages;  // of those files
   };
   Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,

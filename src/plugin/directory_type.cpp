@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/directory/directory_reader.hpp"
-#include "checkpoints/directory/directory_sealer.hpp"
+#include "checkpoints/directory_reader.hpp"
+#include "checkpoints/directory_sealer.hpp"
 #include "checkpoints/home.hpp"
 #include "plugin/files_type.hpp"
 #include "plugin/host_with.hpp"
@@ -309,9 +309,9 @@ raftcs_status_t DirectoryInstance::write(Frozen& frozen, const raftcs_writer_t* 
   if (const Result<bool> has = place_.fs->exists(place_.root.incoming());
       has && *has && progress()().is_ok())
     place_.root.discard(*place_.fs, place_.root.incoming());
-  const Bytes reference = encode(
-      DirectoryReference{files::id_of(frozen.index, sealed->list),
-                         files::bytes_of(sealed->list), sealed->copied_bytes()});
+  const Bytes reference =
+      encode(DirectoryReference{files::id_of(frozen.index, sealed->list),
+                                files::bytes_of(sealed->list), sealed->copied_bytes()});
   return writer->write(writer, reference.data(), reference.size());
 }
 

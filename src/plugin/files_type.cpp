@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/copy.hpp"
 #include "checkpoints/home.hpp"
 #include "checkpoints/no_disk.hpp"
 #include "plugin/directory_type.hpp"

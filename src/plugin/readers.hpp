@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/view.hpp"
 #include "plugin/file_numbers.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 #include "plugin/file_numbers.hpp"
 #include "raftcs_plugin.h"
 

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs::replay {

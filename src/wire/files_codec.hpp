@@ -13,9 +13,9 @@ constexpr uint32_t kPeerFilesType = 5;
 
 enum class FilesPart : uint8_t {
   begin = 0,  // requests a checkpoint at `index` or later. The reply has its index, the size
-              // of the state outside the files, and the list of files (checkpoints/pages/copy.hpp)
+              // of the state outside the files, and the list of files (checkpoints/copy.hpp)
   rest = 1,   // the state outside the files, from `offset` on
-  pages = 2,  // request and reply are defined in checkpoints/pages/copy.hpp
+  pages = 2,  // request and reply are defined in checkpoints/copy.hpp
   state = 3,  // requests the file list of the checkpoint at `index`, which a snapshot references
 };
 struct PeerFiles {

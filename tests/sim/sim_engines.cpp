@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "server/core/state_files.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"

@@ -9,7 +9,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kOpenedMax = 16;  // snapshots that backups may read concurrently
+constexpr size_t kOpenedMax = 16;                // snapshots that backups may read concurrently
 constexpr size_t kAttributesBytesMax = 3 << 20;  // the head still fits a backup and a reply
 
 Status past_the_end() {
@@ -76,7 +76,8 @@ auto BackupSender::open(Index snapshot) -> Result<Opened*> {
   return &(opened_[snapshot] = std::move(opened));
 }
 
-auto BackupSender::open_with_files(Index snapshot, files::ListFormat format, BackupPart* out) -> Result<const Opened*> {
+auto BackupSender::open_with_files(Index snapshot, files::ListFormat format, BackupPart* out)
+    -> Result<const Opened*> {
   RCS_ASSIGN(opened, open(snapshot));
   for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
   if (opened->streams.contains(format)) return opened;

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "checkpoints/directory/directory_sealer.hpp"
+#include "checkpoints/directory_sealer.hpp"
 #include "plugin/descriptor.hpp"
 #include "server/backup/import_source.hpp"
 #include "server/backup/prefilled_directory.hpp"
@@ -138,7 +138,8 @@ Result<plugin::DirectoryReference> Importer::copy(const ImportSource& source) {
     if (file.kind == files::FileKind::copied) file.kind = files::FileKind::linked;
   RCS_ASSIGN(sealed,
              sealer.seal(draft, std::move(list), kLevelIndex.value, [] { return Status::ok(); }));
-  return plugin::DirectoryReference{files::id_of(kLevelIndex.value, sealed.list), files::bytes_of(sealed.list)};
+  return plugin::DirectoryReference{files::id_of(kLevelIndex.value, sealed.list),
+                                    files::bytes_of(sealed.list)};
 }
 
 Result<Bytes> Importer::first_checkpoint(const plugin::DirectoryReference& copied) {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "checkpoints/directory/file_blocks.hpp"
+#include "checkpoints/file_blocks.hpp"
 
 namespace raftcs::server {
 namespace {

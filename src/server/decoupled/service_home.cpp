@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "server/core/library_record.hpp"
 
 namespace raftcs::server {

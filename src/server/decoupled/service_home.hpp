@@ -92,7 +92,7 @@ class ServiceHome final : public rsm::TypeSource {
   bool has_warned_ = false;
   files::CheckpointKind kind_ = files::CheckpointKind::pages, last_kind_ = kind_;
   std::optional<Status> hard_links_;  // once probed
-  std::string other_library_;  // why the plugin found last may not run; empty if it may
+  std::string other_library_;         // why the plugin found last may not run; empty if it may
 };
 
 }  // namespace raftcs::server

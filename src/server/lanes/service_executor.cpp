@@ -6,7 +6,7 @@
 #include <mutex>
 
 #include "base/check.hpp"
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/restart_trial.hpp"

@@ -19,9 +19,9 @@
 #include "server/core/bounds.hpp"
 #include "server/core/digest_schedule.hpp"
 #include "server/core/service_jobs.hpp"
-#include "server/transfers/files_receiver.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "server/lanes/crash_guard.hpp"
+#include "server/transfers/files_receiver.hpp"
 
 namespace raftcs::server {
 

@@ -88,9 +88,10 @@ Result<std::vector<ServiceFiles>> SnapshotLane::lacking(const SnapshotWriteChunk
     const auto staying = job.staying.find(each.service);
     // A replica's next checkpoint deletes the others. And an older one's label does not prove its
     // pages, because an interrupted merge may have overwritten them.
+    const bool is_directory = each.list.kind() == files::CheckpointKind::directory;
     const bool is_reliable = staying != job.staying.end()
                                  ? staying->second == each.at
-                                 : each.list.kind() == files::CheckpointKind::directory || job.fetched.contains(each.service);
+                                 : is_directory || job.fetched.contains(each.service);
     const auto reader = files_.reopen(each.service, each.id());
     if (!is_reliable || !reader || (*reader)->list().digest != each.list.digest)
       lacks.push_back(each);

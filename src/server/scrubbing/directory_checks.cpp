@@ -72,8 +72,7 @@ Mono DirectoryChecks::next() const {
 // A newer checkpoint may lack the corrupt file, so only a finding in the latest one counts.
 void DirectoryChecks::read(const FilesScrubbed& done, Mono now) {
   const FilesScrub& slice = done.next;
-  const bool is_latest =
-      replicas_.latest_id(slice.service) == slice.id;
+  const bool is_latest = replicas_.latest_id(slice.service) == slice.id;
   if (!done.is_over && (done.status.is_ok() || !is_latest)) return read_on(slice);
   Check& check = checks_.at(slice.service);
   check.phase = Check::Phase::resting;

@@ -48,8 +48,7 @@ bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
       !replicas_.staying().contains(slice.service))
     return false;
   not_found_ = slice;
-  if (before.service != slice.service || before.id != slice.id)
-    return false;
+  if (before.service != slice.service || before.id != slice.id) return false;
   const Index at(slice.id.index);
   const auto current = replicas_.checkpoint_covering(slice.service, at);
   return current && current->at == at && references_files(current->base);

@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "server/transfers/file_transfers.hpp"
 #include "server/decoupled/replicas.hpp"
 #include "server/services/changes.hpp"
 #include "server/services/deployments.hpp"
@@ -21,6 +20,7 @@
 #include "server/services/upgrades.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/tables/table_services.hpp"
+#include "server/transfers/file_transfers.hpp"
 
 namespace raftcs::server {
 

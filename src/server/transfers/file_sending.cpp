@@ -108,7 +108,9 @@ void FileTransfers::read_failed(ServiceNum service, Index at, const Status& why,
 
 std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) {
   // The receiver would stop its instance for a transfer that cannot finish.
-  if (corrupt_.contains(service) && replicas_.latest_id(service).kind() == files::CheckpointKind::directory) return std::nullopt;
+  if (corrupt_.contains(service) &&
+      replicas_.latest_id(service).kind() == files::CheckpointKind::directory)
+    return std::nullopt;
   const auto repair = incoming_.find(service);
   if (repair != incoming_.end() && repair->second.own) {
     const Checkpoint& own = *repair->second.own;
@@ -146,8 +148,7 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
   // Another leader's directory has the same index if the service was idle.
   const bool must_exist =
       offered ? references_files(offered->base)
-              : is_of_snapshot &&
-                    (!is_directory || replicas_.latest_id(f.service) == id);
+              : is_of_snapshot && (!is_directory || replicas_.latest_id(f.service) == id);
   auto& hold = holds_.renew({f.service, f.index, HoldKind::member, e.from.value}, now + kKeptNs);
   if (offered) hold.base = offered->base;
   update_pins(now);
@@ -180,8 +181,7 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   answer.is_engine_corrupt = replica != nullptr && replica->is_engine_corrupt();
   send(to, answer);
   const bool is_directory = checkpoint_of(answer).kind() == files::CheckpointKind::directory;
-  if (is_directory &&
-      holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))
+  if (is_directory && holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))
     node_.raft.snapshot_stage_reached(to, stage_of(answer.service, done.bytes_done));
   if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
     OutgoingTransfer& transfer = outgoing_transfers_[{answer.service, to}];

@@ -132,7 +132,8 @@ void FileTransfers::backlog_changed(Mono now) {
     return each.second.is<Transfer::ForBacklog>() && has_recovered;
   });
   for (const ServiceNum service : replicas_.overflowing()) {
-    if (incoming_.contains(service) || install_ || node_.is_restoring() || node_.is_alone()) continue;
+    if (incoming_.contains(service) || install_ || node_.is_restoring() || node_.is_alone())
+      continue;
     const Index least = std::max(replicas_.find(service)->replies().answered(),
                                  replicas_.begins_at(service).next());
     begin(service, add(service, Transfer::ForBacklog{least}), now);
@@ -221,7 +222,8 @@ void FileTransfers::answered(ServiceNum service, Transfer& transfer, wire::PeerF
       return give_up_install("node " + to_string(transfer.from) + " no longer has them", now);
   } else if (f.status != RAFTCS_OK || f.index > node_.applied) {  // its log is ahead of ours
     // No member may have an intact directory, and the transfer has not harmed this one's.
-    if (transfer.is_directory() && f.status == RAFTCS_ERR_CORRUPT) replicas_.end_file_fetch(service);
+    if (transfer.is_directory() && f.status == RAFTCS_ERR_CORRUPT)
+      replicas_.end_file_fetch(service);
     transfer.resumptions = 0;
     return transfer.wait(now + kLaterNs);
   }
@@ -283,8 +285,8 @@ void FileTransfers::proceed(ServiceNum service, Transfer& transfer, Mono now) {
     return ask(service, transfer, wire::FilesPart::rest);
   }
   const auto begin_later = [&] {
-    replicas_.begin_later(service,
-                          {transfer.at(), Bytes::copy(transfer.state.data(), transfer.state.size())});
+    replicas_.begin_later(
+        service, {transfer.at(), Bytes::copy(transfer.state.data(), transfer.state.size())});
   };
   if (transfer.is<Transfer::ForLaterState>()) {
     begin_later();
@@ -415,7 +417,8 @@ std::map<ServiceNum, FilesFacts> FileTransfers::facts(Mono now) const {
   }
   for (const auto& [service, transfer] : incoming_)
     if (transfer.bytes_all > 0)
-      all[service].copies.push_back({transfer.from, false, transfer.bytes_done, transfer.bytes_all});
+      all[service].copies.push_back(
+          {transfer.from, false, transfer.bytes_done, transfer.bytes_all});
   for (const auto& [copy, giving] : outgoing_transfers_)
     if (now < giving.until)
       all[copy.first].copies.push_back({copy.second, true, giving.bytes_done, giving.bytes_all});

@@ -5,7 +5,7 @@
 // another member and fetches the differing pages in chunks. The service then restarts from that
 // checkpoint.
 //
-// Corrupt pages are first repaired in place (checkpoints/pages/repair.hpp). Meanwhile the member still
+// Corrupt pages are first repaired in place (checkpoints/repair.hpp). Meanwhile the member still
 // offers its own checkpoint, because the other member may need its intact pages.
 //
 // Commands that arrive meanwhile queue in memory. If there are many, the node requests a later
@@ -32,10 +32,10 @@
 #include <set>
 #include <vector>
 
-#include "server/transfers/file_holds.hpp"
 #include "server/decoupled/files_facts.hpp"
-#include "server/transfers/transfer.hpp"
 #include "server/decoupled/replicas.hpp"
+#include "server/transfers/file_holds.hpp"
+#include "server/transfers/transfer.hpp"
 #include "wire/files_codec.hpp"
 
 namespace raftcs::server {

@@ -24,7 +24,8 @@ Status FilesReceiver::step(const ApplyFiles& job, FilesTaken* done) {
   RCS_TRY(job.begins ? begin(*job.begins, job.data) : receiver_->take(job.data));
   RCS_ASSIGN(requests, receiver_->requests(job.window_bytes));
   done->asks = std::move(requests);
-  return receiver_->progress().is_complete ? receiver_->finish(job.is_engine_corrupt) : Status::ok();
+  return receiver_->progress().is_complete ? receiver_->finish(job.is_engine_corrupt)
+                                           : Status::ok();
 }
 
 FilesTaken FilesReceiver::take(const ApplyFiles& job) {

@@ -6,7 +6,7 @@
 #include <cstring>
 #include <utility>
 
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -19,7 +19,8 @@ void copy_with_holes(const fs::path& from, const fs::path& to) {
   for (off_t at = 0; is_copied && (at = ::lseek(source, at, SEEK_DATA)) >= 0;) {
     const off_t end = ::lseek(source, at, SEEK_HOLE);
     off_t written = at;
-    is_copied = ::copy_file_range(source, &at, copy, &written, static_cast<size_t>(end - at), 0) > 0;
+    is_copied =
+        ::copy_file_range(source, &at, copy, &written, static_cast<size_t>(end - at), 0) > 0;
   }
   ::close(source);
   ::close(copy);

@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 HEADERS = ("raftcs_status.h", "raftcs.h", "raftcs_sql.h", "raftcs_plugin.h", "raftcs_kv_recipes.h",
-           "raftcs_tables.h", "raftcs_value.h", "raftcs_detail/value_abi.h")
+           "raftcs_tables.h", "raftcs_value.h", "raftcs_detail/value_abi.h", "raftcs_backup.h")
 
 
 def declarations(include):

@@ -3,7 +3,7 @@
 // Byte 0 says what the rest is: 0 a list, 1 a list that gets its digest, 2 a piece, 3 a manifest
 // that gets its checksum.
 #include "base/crc32c.hpp"
-#include "checkpoints/directory/directory_copy.hpp"
+#include "checkpoints/directory_copy.hpp"
 #include "support/sim_disk.hpp"
 #include "tests/interface/fuzz/fuzz.hpp"
 
@@ -111,7 +111,8 @@ void check_manifest(std::string bytes) {
 
 void make_seeds(const SeedSink& sink) {
   sink("list", '\0' + files::encode(sample().list).str());
-  sink("extended", '\0' + files::encode(sample().list.in_format(files::ListFormat::extended)).str());
+  sink("extended",
+       '\0' + files::encode(sample().list.in_format(files::ListFormat::extended)).str());
   sink("entries", raw("\1\1\1a\2\0\3a/b\1\5\1c\0\0"));
   sink("piece", '\2' + files::encode(files::Piece{1, 2, 5}).str());
   sink("manifest", '\3' + manifest_without_checksum());

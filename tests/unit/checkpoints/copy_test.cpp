@@ -1,5 +1,5 @@
 // copy_test.cpp: copying the state files of one member to another.
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/copy.hpp"
 
 #include <gtest/gtest.h>
 

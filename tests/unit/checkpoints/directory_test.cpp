@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/directory/directory_copy.hpp"
-#include "checkpoints/directory/directory_sealer.hpp"
+#include "checkpoints/directory_copy.hpp"
+#include "checkpoints/directory_sealer.hpp"
 #include "checkpoints/page.hpp"
 #include "tests/support/sim_disk.hpp"
 
@@ -384,7 +384,8 @@ TEST_F(DirectoryReceiving, SmallFilesShareARoundTripIfTheSenderCanBatchThem) {
   EngineFiles files;
   for (uint64_t i = 0; i < 1'000; ++i) files[std::to_string(i)] = noise(i, i % 2 * 100);
   const CheckpointId id = *other_.seal(30, files);
-  for (const auto& [format, trips] : {std::pair(ListFormat::plain, 32u), {ListFormat::extended, 1u}}) {
+  for (const auto& [format, trips] :
+       {std::pair(ListFormat::plain, 32u), {ListFormat::extended, 1u}}) {
     sim::SimDisk disk;
     EXPECT_EQ(receive_messages(disk, *other_.reader(id), format), trips);
     expect_files(disk, id, files);

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "checkpoints/pages/repair.hpp"
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/repair.hpp"
+#include "checkpoints/view.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {

@@ -1,5 +1,5 @@
 // store_test.cpp: a store opens at the requested checkpoint, whatever happened since.
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/prng.hpp"
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/view.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {

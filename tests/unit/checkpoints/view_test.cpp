@@ -1,5 +1,5 @@
 // view_test.cpp: a view shows the files as of its creation, whatever happens afterwards.
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/view.hpp"
 
 #include <gtest/gtest.h>
 

@@ -43,6 +43,17 @@ TEST_F(ImportSourceTest, CopiesTheTreeWithoutLinks) {
   EXPECT_TRUE(stdfs::is_directory(to_ / "sub" / "empty") && stdfs::exists(to_ / "LOCK"));
 }
 
+TEST_F(ImportSourceTest, KeepsHolesAndModes) {
+  constexpr uint64_t kMapBytes = 256 << 20;
+  stdfs::resize_file(from_ / "sub" / "large", kMapBytes);
+  stdfs::permissions(from_ / "LOCK", stdfs::perms(0755));
+  ASSERT_TRUE(ImportSource::open(*fs_, from_)->copy_to(to_).is_ok());
+  const sys::FileInfo map = *fs_->info(to_ / "sub" / "large");
+  EXPECT_EQ(map.size, kMapBytes);
+  EXPECT_LT(map.allocated_bytes, 2 * large_.size());
+  EXPECT_EQ(fs_->info(to_ / "LOCK")->mode, 0755);
+}
+
 TEST_F(ImportSourceTest, RefusesEveryChange) {
   const stdfs::path file = from_ / "sub" / "large";
   const std::function<void()> changes[] = {

@@ -1,5 +1,5 @@
 // A directory's transfer survives a leader whose snapshot thread is busy with a large snapshot.
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "sim/engine_machine.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 

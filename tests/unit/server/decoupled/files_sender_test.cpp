@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/copy.hpp"
 #include "server/decoupled/service_home.hpp"
 #include "support/sim_disk.hpp"
 

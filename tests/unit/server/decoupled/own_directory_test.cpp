@@ -1,5 +1,5 @@
 // Transfers and leftovers of a service with its own directory, with the simulator's engine.
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "sim/engine_machine.hpp"
 #include "sim/spare_machine.hpp"
 #include "tests/unit/server/membership_fixture.hpp"

@@ -1,5 +1,5 @@
 // views.cpp: see views.hpp.
-#include "checkpoints/pages/views.hpp"
+#include "checkpoints/views.hpp"
 
 #include <iterator>
 

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/pages/layer.hpp"
+#include "checkpoints/layer.hpp"
 
 namespace raftcs::files {
 

@@ -1,5 +1,5 @@
 // view.cpp: the part of Store that views need: see view.hpp.
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/view.hpp"
 
 #include <utility>
 

@@ -22,8 +22,8 @@
 #include "base/result.hpp"
 #include "checkpoints/page.hpp"
 #include "checkpoints/paths.hpp"
-#include "checkpoints/pages/sparse_array.hpp"
-#include "checkpoints/pages/write_throttle.hpp"
+#include "checkpoints/sparse_array.hpp"
+#include "checkpoints/write_throttle.hpp"
 
 namespace raftcs::files {
 

@@ -1,11 +1,11 @@
 // store.cpp: see store.hpp. Opening is in store_states.cpp, checkpointing in store_checkpoints.cpp.
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/check.hpp"
-#include "checkpoints/pages/view.hpp"
+#include "checkpoints/view.hpp"
 
 namespace raftcs::files {
 namespace {

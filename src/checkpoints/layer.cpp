@@ -1,5 +1,5 @@
 // layer.cpp: see layer.hpp.
-#include "checkpoints/pages/layer.hpp"
+#include "checkpoints/layer.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include "checkpoints/directory/directory_manifest.hpp"
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_manifest.hpp"
+#include "checkpoints/directory_root.hpp"
 
 namespace raftcs::files {
 

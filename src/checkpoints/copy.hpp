@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "checkpoints/file_list.hpp"
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 namespace raftcs::files {
 

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "checkpoints/directory/directory_reader.hpp"
+#include "checkpoints/directory_reader.hpp"
 
 namespace raftcs::files {
 
@@ -72,7 +72,7 @@ class DirectoryCopy final : public CheckpointReceiver {
   std::map<Content, std::vector<std::string>> candidates_;  // local files that are not verified
   std::map<Content, size_t> verified_;                      // the first entry with this content
 
-  // The files before `done_` are staged. offset() bytes of the next, which is not empty, are hashed.
+  // The files before `done_` are staged. The next is not empty, and hashed up to offset().
   size_t done_ = 0;
   BlockHasher hasher_;
   std::unique_ptr<sys::File> source_;  // a local file that they came from

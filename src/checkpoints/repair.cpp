@@ -1,5 +1,5 @@
 // repair.cpp: see repair.hpp. Also the part of Store that deals with corruption.
-#include "checkpoints/pages/repair.hpp"
+#include "checkpoints/repair.hpp"
 
 #include <algorithm>
 

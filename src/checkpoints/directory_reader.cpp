@@ -1,5 +1,5 @@
 // directory_reader.cpp: see directory_reader.hpp.
-#include "checkpoints/directory/directory_reader.hpp"
+#include "checkpoints/directory_reader.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -80,14 +80,16 @@ Result<sys::FileInfo> DirectoryReader::examine(uint32_t file) const {
     return Status(RAFTCS_ERR_CORRUPT, path_of(file) + " is missing");
   }
   const uint64_t size = list().files[file].size;
-  if (info && list().files[file].kind != FileKind::directory && (info->kind != sys::FileInfo::Kind::file || info->size != size))
+  if (info && list().files[file].kind != FileKind::directory &&
+      (info->kind != sys::FileInfo::Kind::file || info->size != size))
     return changed(
         file, "has " + std::to_string(info->size) + " bytes instead of " + std::to_string(size));
   return info;
 }
 
 void DirectoryReader::find(ScrubCursor* cursor) const {
-  const auto found = std::ranges::lower_bound(list().files, cursor->name, {}, &CopyList::File::name);
+  const auto found =
+      std::ranges::lower_bound(list().files, cursor->name, {}, &CopyList::File::name);
   cursor->file = static_cast<uint32_t>(found - list().files.begin());
   if (found == list().files.end() || found->name != cursor->name) cursor->offset = 0;
 }

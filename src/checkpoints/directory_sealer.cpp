@@ -1,11 +1,11 @@
 // directory_sealer.cpp: see directory_sealer.hpp.
-#include "checkpoints/directory/directory_sealer.hpp"
+#include "checkpoints/directory_sealer.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/mutant.hpp"
-#include "checkpoints/directory/directory_reader.hpp"
+#include "checkpoints/directory_reader.hpp"
 
 namespace raftcs::files {
 

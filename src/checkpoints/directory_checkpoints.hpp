@@ -1,27 +1,26 @@
-// page_checkpoints.hpp: the CheckpointStore of state files.
+// directory_checkpoints.hpp: the CheckpointStore of a service's own directory.
 #pragma once
 
-#include <utility>
-
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "checkpoints/stream.hpp"
 
 namespace raftcs::files {
 
-class PageCheckpoints final : public CheckpointStore {
+class DirectoryCheckpoints final : public CheckpointStore {
  public:
-  PageCheckpoints(sys::FileSystem& fs, Where where) : fs_(fs), where_(std::move(where)) {}
+  DirectoryCheckpoints(sys::FileSystem& fs, const Where& where)
+      : fs_(fs), root_(DirectoryRoot::of(where)) {}
 
   Result<std::unique_ptr<CheckpointReader>> open(const CheckpointId& id) override;
   Result<std::unique_ptr<CheckpointReceiver>> receive(CopyList list, const ReceivePlan& plan,
                                                       const Bounds& bounds) override;
   Status restore(uint64_t index, const Stream& stream) override;
-  void set_suspect(bool) override {}  // every read of a page verifies it
+  void set_suspect(bool is_corrupt) override { root_.set_suspect(fs_, is_corrupt); }
   static Result<uint64_t> digest_of(const Stream& stream);
 
  private:
   sys::FileSystem& fs_;
-  const Where where_;
+  const DirectoryRoot root_;
 };
 
 }  // namespace raftcs::files

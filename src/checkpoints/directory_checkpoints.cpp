@@ -1,10 +1,10 @@
 // directory_checkpoints.cpp: see directory_checkpoints.hpp.
-#include "checkpoints/directory/directory_checkpoints.hpp"
+#include "checkpoints/directory_checkpoints.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "checkpoints/directory/directory_copy.hpp"
+#include "checkpoints/directory_copy.hpp"
 
 namespace raftcs::files {
 

@@ -1,5 +1,5 @@
 // directory_copy.cpp: see directory_copy.hpp.
-#include "checkpoints/directory/directory_copy.hpp"
+#include "checkpoints/directory_copy.hpp"
 
 #include <algorithm>
 
@@ -242,10 +242,9 @@ Status DirectoryCopy::take(const Bytes& answer) {
 }
 
 Status DirectoryCopy::take(Piece reply) {
-  const auto request =
-      std::ranges::lower_bound(requests_, std::pair(reply.file, reply.offset), {}, [](auto& each) {
-        return std::pair(each.piece.file, each.piece.offset);
-      });
+  const auto request = std::ranges::lower_bound(
+      requests_, std::pair(reply.file, reply.offset), {},
+      [](auto& each) { return std::pair(each.piece.file, each.piece.offset); });
   if (request == requests_.end() || request->piece.file != reply.file ||
       request->piece.offset != reply.offset || request->piece.size != reply.data.size())
     return Status::ok();  // a duplicate

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 namespace raftcs::files {
 namespace {

@@ -1,5 +1,5 @@
 // directory_manifest.cpp: see directory_manifest.hpp.
-#include "checkpoints/directory/directory_manifest.hpp"
+#include "checkpoints/directory_manifest.hpp"
 
 #include <algorithm>
 #include <set>

@@ -29,9 +29,9 @@
 #include <vector>
 
 #include "checkpoints/activity.hpp"
-#include "checkpoints/pages/layer.hpp"
-#include "checkpoints/pages/main_pages.hpp"
-#include "checkpoints/pages/views.hpp"
+#include "checkpoints/layer.hpp"
+#include "checkpoints/main_pages.hpp"
+#include "checkpoints/views.hpp"
 
 namespace raftcs::files {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "checkpoints/directory/directory_manifest.hpp"
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_manifest.hpp"
+#include "checkpoints/directory_root.hpp"
 #include "checkpoints/stream.hpp"
 
 namespace raftcs::files {

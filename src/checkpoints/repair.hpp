@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/copy.hpp"
 
 namespace raftcs::files {
 

@@ -1,5 +1,5 @@
 // main_pages.cpp: see main_pages.hpp.
-#include "checkpoints/pages/main_pages.hpp"
+#include "checkpoints/main_pages.hpp"
 
 #include <algorithm>
 #include <array>

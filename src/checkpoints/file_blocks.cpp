@@ -1,5 +1,5 @@
 // file_blocks.cpp: see file_blocks.hpp.
-#include "checkpoints/directory/file_blocks.hpp"
+#include "checkpoints/file_blocks.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -26,7 +26,8 @@ uint64_t hash_of_zero_block(uint64_t number) {
   const std::lock_guard lock(known->mutex);
   if (number >= known->hashes.size()) known->hashes.resize(number + 1);
   uint64_t& hash = known->hashes[number];
-  if (hash == 0) hash = hash_bytes(known->zeros.data(), kHashedBlockBytes, number) ^ known->checksum;
+  if (hash == 0)
+    hash = hash_bytes(known->zeros.data(), kHashedBlockBytes, number) ^ known->checksum;
   return hash;
 }
 

@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 namespace raftcs::files {
 namespace {

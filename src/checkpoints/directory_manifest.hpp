@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/byte_io.hpp"
-#include "checkpoints/directory/file_blocks.hpp"
+#include "checkpoints/file_blocks.hpp"
 
 namespace raftcs::files {
 

@@ -1,5 +1,5 @@
 // write_throttle.cpp: see write_throttle.hpp.
-#include "checkpoints/pages/write_throttle.hpp"
+#include "checkpoints/write_throttle.hpp"
 
 #include <chrono>
 #include <thread>

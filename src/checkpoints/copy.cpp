@@ -1,5 +1,5 @@
 // copy.cpp: see copy.hpp.
-#include "checkpoints/pages/copy.hpp"
+#include "checkpoints/copy.hpp"
 
 #include <algorithm>
 

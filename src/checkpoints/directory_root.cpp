@@ -1,5 +1,5 @@
 // directory_root.cpp: see directory_root.hpp.
-#include "checkpoints/directory/directory_root.hpp"
+#include "checkpoints/directory_root.hpp"
 
 #include <algorithm>
 #include <cinttypes>
@@ -129,7 +129,7 @@ Status DirectoryRoot::check_hard_links(sys::FileSystem& fs) const {
   return {RAFTCS_ERR_UNSUPPORTED,
           "the file system of " + path +
               " has no hard links, without which a service with its own directory can be neither "
-              "received nor restored. Move the data directory to a file system such as ext4 or XFS"};
+              "received nor restored. Move the data directory to one such as ext4 or XFS"};
 }
 
 // The serial number needs no sync: no earlier instance survives a power failure.

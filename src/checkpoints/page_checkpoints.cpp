@@ -1,9 +1,9 @@
 // page_checkpoints.cpp: see page_checkpoints.hpp.
-#include "checkpoints/pages/page_checkpoints.hpp"
+#include "checkpoints/page_checkpoints.hpp"
 
 #include <algorithm>
 
-#include "checkpoints/pages/repair.hpp"
+#include "checkpoints/repair.hpp"
 
 namespace raftcs::files {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "checkpoints/pages/store.hpp"
+#include "checkpoints/store.hpp"
 
 namespace raftcs::files {
 

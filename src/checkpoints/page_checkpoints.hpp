@@ -1,26 +1,27 @@
-// directory_checkpoints.hpp: the CheckpointStore of a service's own directory.
+// page_checkpoints.hpp: the CheckpointStore of state files.
 #pragma once
 
-#include "checkpoints/directory/directory_root.hpp"
+#include <utility>
+
+#include "checkpoints/copy.hpp"
 #include "checkpoints/stream.hpp"
 
 namespace raftcs::files {
 
-class DirectoryCheckpoints final : public CheckpointStore {
+class PageCheckpoints final : public CheckpointStore {
  public:
-  DirectoryCheckpoints(sys::FileSystem& fs, const Where& where)
-      : fs_(fs), root_(DirectoryRoot::of(where)) {}
+  PageCheckpoints(sys::FileSystem& fs, Where where) : fs_(fs), where_(std::move(where)) {}
 
   Result<std::unique_ptr<CheckpointReader>> open(const CheckpointId& id) override;
   Result<std::unique_ptr<CheckpointReceiver>> receive(CopyList list, const ReceivePlan& plan,
                                                       const Bounds& bounds) override;
   Status restore(uint64_t index, const Stream& stream) override;
-  void set_suspect(bool is_corrupt) override { root_.set_suspect(fs_, is_corrupt); }
+  void set_suspect(bool) override {}  // every read of a page verifies it
   static Result<uint64_t> digest_of(const Stream& stream);
 
  private:
   sys::FileSystem& fs_;
-  const DirectoryRoot root_;
+  const Where where_;
 };
 
 }  // namespace raftcs::files

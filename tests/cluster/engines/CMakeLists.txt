@@ -59,7 +59,9 @@ set_target_properties(engine_no_links engine_backup_program PROPERTIES PREFIX ""
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines)
 
 rcs_engine_test(directories TRUE "" test_directories.py)
-rcs_engine_test(cached_corruption TRUE "" test_cached_corruption.py)  # needs root
+if(TARGET sql)
+  rcs_engine_test(cached_corruption TRUE "" test_cached_corruption.py)  # needs root
+endif()
 rcs_engine_test(bugs TRUE "" test_bugs.py)
 rcs_engine_test(lmdb LMDB_FOUND liblmdb-dev test_lmdb.py Isolated)
 rcs_engine_test(lmdb_in_process LMDB_FOUND liblmdb-dev test_lmdb.py InProcess)

@@ -7,6 +7,7 @@ import fcntl
 import glob
 import mmap
 import os
+import shutil
 import struct
 
 from cluster.engines.stores import StoreTest
@@ -52,6 +53,7 @@ class CachedCorruption(StoreTest):
         self.corrupt('files-*/checkpoint-*/files/table', 99_999)
 
     def test_a_state_file(self):
+        shutil.copy(os.path.join(support.BUILD, 'plugins-out', 'sql.so'), self.c.plugins)
         self.c.must('service', 'create', 'db', 'org.raftcs.sql')
         self.c.must('sql', '--service', 'db', 'CREATE TABLE t AS SELECT zeroblob(100000) || 1')
         self.c.checkpoint()

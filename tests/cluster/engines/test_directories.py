@@ -50,6 +50,8 @@ def put_maps_and_modes(root):
 
 
 class TreeCluster(StoreCluster):
+    earlier: tuple[int, ...] = ()  # the nodes that run the previous release
+
     def __init__(self, *settings):
         super().__init__(3, 'tree', 'tree', ('snapshot.trailing_entries=0', *settings))
         self.backup = os.path.join(self.folder, 'backup')
@@ -66,15 +68,22 @@ class TreeCluster(StoreCluster):
         self.call('')
         self.must('backup', self.backup, timeout_ms=120000)
 
-    def join(self):
+    def server(self, node, *more):
+        server = super().server(node, *more)
+        if node in self.earlier:
+            server.arguments[server.arguments.index(support.SERVER)] = (
+                support.EARLIER_BUILD + '/bin/raftcs-server')
+        return server
+
+    def join(self, node=2):
         """Returns the directory of a new member."""
         self.checkpoint()
-        self.start_joining(2)
-        self.must('member', 'add', 2, self.peer[2], self.client[2], timeout_ms=60000)
-        wait_until(lambda: self.paths(2, 'checkpoint-*/manifest'), 'the transfer', 300)
-        self.must('member', 'promote', 2, '--wait', timeout_ms=120000)
-        self.in_cluster.add(2)
-        self.let_lead(2)
+        self.start_joining(node)
+        self.must('member', 'add', node, self.peer[node], self.client[node], timeout_ms=60000)
+        wait_until(lambda: self.paths(node, 'checkpoint-*/manifest'), 'the transfer', 300)
+        self.must('member', 'promote', node, '--wait', timeout_ms=120000)
+        self.in_cluster.add(node)
+        self.let_lead(node)
         return self.directory()
 
     def restart(self):
@@ -149,8 +158,8 @@ class HolesAndModes(TreeTest):
 
     def test_the_stored_node_opens(self):
         self.unpack_sample()
-        os.rename(os.path.join(self.c.folder, 'node'), self.c.data(3))
-        self.c.continue_on(3)
+        os.rename(os.path.join(self.c.folder, 'node'), self.c.data(1))
+        self.c.continue_on(1)
         self.assertEqual(describe(self.c.directory()), self.expected)
 
     def test_data_in_a_hole_is_found(self):
@@ -166,12 +175,24 @@ class HolesAndModes(TreeTest):
     def test_the_previous_command_line_gets_the_previous_format(self):
         self.fill()
         self.c.call('')
-        subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1], '--timeout',
-                        '60000', 'backup', self.c.backup], check=True, capture_output=True)
+        with open(self.c.backup, 'wb') as stream:  # that release verifies no file of level 12
+            subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1],
+                            '--timeout', '60000', 'backup', '-'], check=True, stdout=stream)
         self.assertGreater(os.path.getsize(self.c.backup), 3 * MAP_BYTES)
         root = self.c.restore()
         self.assertEqual(contents(describe(root)), contents(self.expected))
         self.assert_has_holes(root)
+
+    @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
+    def test_the_previous_release_sends_and_receives_the_previous_format(self):
+        self.c = self.use(TreeCluster())
+        self.c.earlier = (1, 3)
+        self.c.found()
+        put_maps_and_modes(self.c.directory())
+        expected = contents(describe(self.c.directory()))
+        self.assert_has_holes(self.c.join(2))
+        self.assertEqual(contents(describe(self.c.join(3))), expected)
+        self.assertEqual(self.c.status(2)['level'], support.EARLIER_LEVEL)
 
     def test_a_huge_map_of_a_dead_instance_is_deleted(self):
         root = self.start()

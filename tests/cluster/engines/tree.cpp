@@ -32,6 +32,7 @@ class Tree : public raftcs_sm::DirectoryMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.tree", .flags = RAFTCS_SM_OWN_DIRECTORY};
 
+  void begin() override {}
   void checkpoint(const std::string& target) override {
     const std::string root(directory());
     for (const fs::directory_entry& entry : fs::recursive_directory_iterator(root)) {

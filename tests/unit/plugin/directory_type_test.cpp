@@ -16,6 +16,8 @@ namespace {
 struct Empty : raftcs_sm::DirectoryMachine {
   static constexpr raftcs_sm::Type kType{.id = "org.test.empty", .flags = RAFTCS_SM_OWN_DIRECTORY};
   void apply(const raftcs_sm::Command&, raftcs_sm::Answer&) override {}
+  void begin() override {}
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer&) override {}
   void checkpoint(const std::string&) override {}
 };
 

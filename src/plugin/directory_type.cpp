@@ -1,6 +1,7 @@
 // directory_type.cpp: see directory_type.hpp.
 #include "plugin/directory_type.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -42,6 +43,23 @@ DirectoryPlace place_of(const raftcs_host_t* host) {
   if (scratch == nullptr) return {};
   static sys::FileSystem* const disk = sys::posix_file_system().release();
   return {home != nullptr ? home->fs : disk, {scratch->path}, nullptr, home};
+}
+
+// Zeros that the engine has written cost as much time and space as its other bytes.
+DirectoryReference reference_to(const DirectoryPlace& place, uint64_t index,
+                                const files::Manifest& sealed) {
+  DirectoryReference reference{files::id_of(index, sealed.list), files::bytes_of(sealed.list),
+                               sealed.copied_bytes()};
+  for (const files::CopyList::File& file : sealed.list.files) {
+    if (file.holes.empty()) continue;
+    const auto info =
+        place.fs->info(files::files_in(place.root.checkpoint(reference.id)) + "/" + file.name);
+    const uint64_t zero_bytes =
+        std::max(info ? info->allocated_bytes : 0, file.data_bytes()) - file.data_bytes();
+    reference.bytes += zero_bytes;
+    if (file.kind == files::FileKind::copied) reference.copied_bytes += zero_bytes;
+  }
+  return reference;
 }
 
 class DirectoryInstance {
@@ -309,9 +327,7 @@ raftcs_status_t DirectoryInstance::write(Frozen& frozen, const raftcs_writer_t* 
   if (const Result<bool> has = place_.fs->exists(place_.root.incoming());
       has && *has && progress()().is_ok())
     place_.root.discard(*place_.fs, place_.root.incoming());
-  const Bytes reference =
-      encode(DirectoryReference{files::id_of(frozen.index, sealed->list),
-                                files::bytes_of(sealed->list), sealed->copied_bytes()});
+  const Bytes reference = encode(reference_to(place_, frozen.index, *sealed));
   return writer->write(writer, reference.data(), reference.size());
 }
 

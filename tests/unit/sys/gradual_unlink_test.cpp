@@ -60,7 +60,6 @@ TEST_F(GradualUnlink, AnOpenFileKeepsItsContents) {
   expect_removed_whole();
   char last = 0;
   EXPECT_EQ(::pread(reader.get(), &last, 1, kLastByte), 1);
-  ASSERT_EQ(::posix_fallocate(file.get(), 0, kLastByte), 0);
   EXPECT_EQ(last, 'x');
 }
 

@@ -209,9 +209,9 @@ TEST_F(Transfers, ALocalCheckpointCountsOnlyIfItIsTheLatestOrWasFetched) {
     server::SnapshotJob copy = job;
     return std::get<server::SnapshotChunkWritten>(lane.run(copy, [] { return false; })).lacks;
   };
-  const std::map<ServiceNum, Index> all = lacks();
+  const auto all = lacks();
   ASSERT_EQ(all.size(), 1u);
-  job.staying = all;
+  job.staying = {{all.begin()->first, Index(all.begin()->second.index)}};
   EXPECT_TRUE(lacks().empty());
   job.staying.clear();
   job.fetched = {all.begin()->first};

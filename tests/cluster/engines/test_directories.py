@@ -210,7 +210,7 @@ class HolesAndModes(TreeTest):
 
 class ManyFiles(TreeTest):
     def test_equal_files_exceed_no_limit_of_links(self):
-        """Each file has a link in its checkpoint and one in the instance, and ext4 allows 65,000."""
+        """A file has a link in its checkpoint and one in the instance. ext4 allows 65,000."""
         count = 33_000
         root = self.start()
         for number in range(count):

@@ -149,8 +149,9 @@ void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& p
   const std::span<const Asked> sent = all.first(count_together(all));
   give_back(sent.size(), all.size(), answered);
   std::optional<Channel> line = ended_ ? std::nullopt : take();
+  const Mono now = sys::mono_now();
   if (line && line->to->send(frames_of(sent, patience)).is_ok())
-    return await(std::move(*line), sent, patience, answered);
+    return await(std::move(*line), now, sent, patience, answered);
   if (line) ended_ = true;  // the program has closed the channel
   answered(0, busy());
   give_back(1, sent.size(), answered);
@@ -159,20 +160,26 @@ void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& p
 // The program replies in order. If a query is slow, the later ones are handed back for a retry on
 // another channel, and their replies on this one are ignored. Replies are forwarded in batches,
 // because each one sent alone wakes four threads.
-void QueryChannels::await(Channel line, std::span<const Asked> all, const rsm::Patience& patience,
-                          const Answered& answered) {
+void QueryChannels::await(Channel line, Mono sent, std::span<const Asked> all,
+                          const rsm::Patience& patience, const Answered& answered) {
   size_t others = line.unanswered;  // replies to earlier queries, to be discarded
   line.unanswered += all.size();
   size_t got = 0, passed_on = 0, wanted = all.size();
-  bool has_ended = false;
+  bool has_ended = false, is_slow = false;
   net::Poller poller;
-  Mono late = sys::mono_now() + kHoldUpNs;
+  Mono late = sent + kHoldUpNs;
   const Mono pass_on_at = late;
+  const auto note_slow = [&] {
+    is_slow = true;
+    batch_size_ = 1;
+  };
   for (Bytes frame; got < wanted;) {
     if (line.to->receive(&frame)) {
       RCS_CHECK(line.unanswered == others + all.size() - got);  // replies are matched by order
       --line.unanswered;
-      late = sys::mono_now() + kHoldUpNs;
+      const Mono arrived = sys::mono_now();
+      if (arrived >= late) note_slow();
+      late = arrived + kHoldUpNs;
       if (others > 0)
         --others;
       else
@@ -188,7 +195,10 @@ void QueryChannels::await(Channel line, std::span<const Asked> all, const rsm::P
     }
     if (now >= pass_on_at && std::exchange(passed_on, got) < got && patience.pass_on)
       patience.pass_on();
-    if (now >= late) give_back(got + 1, std::exchange(wanted, got + 1), answered);
+    if (now >= late) {
+      note_slow();
+      give_back(got + 1, std::exchange(wanted, got + 1), answered);
+    }
     Mono until = passed_on < got ? pass_on_at : got + 1 < wanted ? late : now + kLookNs;
     const bool naps = frame.size() <= kShortAnswerBytes && wanted - got >= kNapsFrom && got > 0;
     if (naps) until = std::min(until, now + static_cast<DurationNs>(wanted - got) * kShortQueryNs);
@@ -198,6 +208,8 @@ void QueryChannels::await(Channel line, std::span<const Asked> all, const rsm::P
     poller.wait(until);
     has_ended = poller.readable_from(1);
   }
+  if (!is_slow && all.size() >= batch_size_)
+    batch_size_ = std::min(2 * all.size(), kQueriesPerBatchMax);
   if (has_ended)
     ended_ = true;
   else

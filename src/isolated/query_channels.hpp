@@ -30,7 +30,7 @@ class QueryChannels final : public rsm::Beside {
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) override;
-  size_t together_max() const override { return kQueriesPerBatchMax; }
+  size_t together_max() const override { return batch_size_; }
   void query_all(std::span<const Asked> all, const rsm::Patience& patience,
                  const Answered& answered) override;
 
@@ -44,12 +44,15 @@ class QueryChannels final : public rsm::Beside {
   QueryChannels(int end_fd, uint32_t count);
   std::optional<Channel> take();
   void give(Channel&& line);
-  void await(Channel line, std::span<const Asked> all, const rsm::Patience& patience,
+  void await(Channel line, Mono sent, std::span<const Asked> all, const rsm::Patience& patience,
              const Answered& answered);
 
   const sys::Descriptor end_;
   const std::ptrdiff_t count_;
   std::atomic<bool> ended_{false};
+  // A query that is handed back still runs in its batch too. So a slow query resets this size, and
+  // only full batches of quick queries double it.
+  std::atomic<size_t> batch_size_{1};
   mutable std::mutex mutex_;
   std::vector<Channel> idle_;
   std::vector<Channel> late_;  // channels with pending replies that no caller waits for

@@ -1,6 +1,8 @@
 // queries.cpp: counts its commands in a file. Queries run concurrently with commands, and the query
-// "hang" never returns. A long query is echoed.
+// "hang" never returns. A long query is echoed. The query "slow" returns how often it has run.
 #include <unistd.h>
+
+#include <atomic>
 
 #include "raftcs_plugin.hpp"
 
@@ -16,6 +18,11 @@ class Queries : public raftcs_sm::FilesMachine {
   }
   void query(const raftcs_sm::Query& query, raftcs_sm::Answer& answer) override {
     while (query.data == "hang") usleep(10'000);
+    if (query.data == "slow") {
+      static std::atomic<int> runs{0};
+      usleep(5'000);
+      return answer.reply(0, std::to_string(++runs));
+    }
     if (query.data.size() > 1000) return answer.reply(0, query.data);
     for (uint64_t first = read(); query.data == "read";)  // until the host cancels it
       if (read() != first) return answer.reply(1, "it has changed");

@@ -391,6 +391,27 @@ TEST(Instance, AnswersSeveralQueriesTogether) {
   answered(10);
 }
 
+TEST(Instance, RunsEachOfManySlowQueriesOnce) {
+  Node apart(built("plugins-hostile/queries.so"), Apart());
+  apart.begin("org.test.queries");
+  const rsm::Patience patience{60 * kNsPerSecond, [] { return false; }};
+  const auto query = [&](const char* text) {
+    return apart.machine.query_beside(ServiceNum(1), SessionNum(1), Bytes::copy(text));
+  };
+  const rsm::QueryBeside quick = query(""), slow = query("slow");
+  // On a busy machine, a quick query can take long too.
+  for (int n = 0; n < 10'000 && quick.together_max() == 1; ++n) quick(patience);
+  EXPECT_GT(quick.together_max(), 1u);
+  EXPECT_EQ(slow(patience).data.str(), "1");
+  for (size_t waiting = 32; waiting > 0;) {  // as the query threads do
+    const std::vector batch(std::min(waiting, slow.together_max()), &slow);
+    rsm::QueryBeside::run_all(batch, patience, [&](size_t, std::optional<rsm::QueryResult>&& done) {
+      if (done) --waiting;
+    });
+  }
+  EXPECT_EQ(slow(patience).data.str(), "34");
+}
+
 TEST(Instance, DeliversEarlierResultsBeforeASlowQueryFinishes) {  // kNapsFrom, kShortQueryNs
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");

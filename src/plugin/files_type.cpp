@@ -120,6 +120,10 @@ class Instance {
     return call(run, false);
   }
 
+  void expire_views(int64_t cluster_time_ns) {
+    if (readers_ != nullptr) readers_->expire_views(cluster_time_ns);
+  }
+
   // Replaces the readers after a create or restore, because they cache the previous files.
   void offer_readers() {
     if ((type_.flags & RAFTCS_SM_CONCURRENT_QUERY) == 0) return;

@@ -1,10 +1,12 @@
 // readers.cpp: see readers.hpp.
 #include "plugin/readers.hpp"
 
+#include <new>
 #include <utility>
 
 #include "plugin/host_with.hpp"
 #include "plugin/store_files.hpp"
+#include "raftcs_plugin_kept_views.h"
 #include "rsm/services.hpp"
 
 namespace raftcs::plugin {
@@ -12,15 +14,17 @@ namespace raftcs::plugin {
 class Readers::Reader {
  public:
   Reader(const raftcs_sm_type_t& type, const raftcs_host_t* host,
-         std::shared_ptr<FileNumbers> numbers, const ScratchDirectory& scratch)
+         std::shared_ptr<FileNumbers> numbers, const ScratchDirectory& scratch, KeptViews& kept)
       : type_(type),
+        kept_(kept),
         files_(std::move(numbers),
                [this](const Status& status) {
                  trouble_ = status;
                  return RAFTCS_ERR_PLUGIN_FAILED;
                }),
         long_calls_(host, scratch, nullptr),
-        host_(long_calls_.host(), RAFTCS_FILES_EXTENSION, files_.functions()),
+        keeping_host_(long_calls_.host(), RAFTCS_KEPT_VIEWS_EXTENSION, &keeping_),
+        host_(keeping_host_.get(), RAFTCS_FILES_EXTENSION, files_.functions()),
         store_(files::Store::above_views({})) {
     files_.use(store_.get());
   }
@@ -33,11 +37,14 @@ class Readers::Reader {
   Status query(const std::string& service, std::shared_ptr<const files::View> view,
                const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) {
-    store_->begin_on(std::move(view));
+    begin_on(std::move(view));
+    time_ns_ = query.cluster_time_ns;
+    is_on_kept_view_ = false;
     struct End {  // releases the view, which retains memory
       Reader& of;
       ~End() {
         of.store_->leave_view();
+        of.view_.reset();
         of.files_.until(nullptr);
       }
     } end{*this};
@@ -51,6 +58,9 @@ class Readers::Reader {
       status = type_.create(host_.get(), &args, &sm_);
     }
     if (status == RAFTCS_OK) status = type_.query(sm_, &query, &sink);
+    // The kept view has lost its pages, which must not fail a query that has just begun.
+    if (trouble_.code() == RAFTCS_ERR_CANCELLED && is_on_kept_view_ && !patience.is_over())
+      return {RAFTCS_ERR_BUSY, trouble_.text()};
     if (trouble_.code() == RAFTCS_ERR_CANCELLED)
       return {RAFTCS_ERR_RESOURCE_LIMIT, trouble_.text()};
     // The query is repeated as a call, which reports Store::corruption() to the host.
@@ -61,11 +71,44 @@ class Readers::Reader {
   }
 
  private:
+  void begin_on(std::shared_ptr<const files::View> view) {
+    view_ = view;
+    store_->begin_on(std::move(view));
+  }
+  static raftcs_status_t keep_view(const raftcs_kept_views_t* views, uint64_t key) {
+    const Reader& self = *static_cast<Reader*>(views->ctx);
+    if (self.view_ == nullptr) return RAFTCS_ERR_BAD_STATE;
+    try {
+      return self.kept_.keep(key, self.view_, self.time_ns_) ? RAFTCS_OK : RAFTCS_ERR_BUSY;
+    } catch (const std::bad_alloc&) {
+      return RAFTCS_ERR_NO_MEMORY;
+    }
+  }
+  static raftcs_status_t use_view(const raftcs_kept_views_t* views, uint64_t key) {
+    Reader& self = *static_cast<Reader*>(views->ctx);
+    if (self.view_ == nullptr) return RAFTCS_ERR_BAD_STATE;
+    std::shared_ptr<const files::View> view = self.kept_.find(key, self.time_ns_);
+    if (view == nullptr) return RAFTCS_ERR_NOT_FOUND;
+    self.is_on_kept_view_ = true;
+    try {
+      self.begin_on(std::move(view));
+      return RAFTCS_OK;
+    } catch (const std::bad_alloc&) {
+      self.trouble_ = {RAFTCS_ERR_NO_MEMORY, {}};
+      return RAFTCS_ERR_NO_MEMORY;
+    }
+  }
+
   const raftcs_sm_type_t& type_;
+  KeptViews& kept_;
+  std::shared_ptr<const files::View> view_;  // of the running query
+  int64_t time_ns_ = 0;
+  bool is_on_kept_view_ = false;
   Status trouble_;  // a state file error; the reader is then discarded
   StoreFiles files_;
   const LongCalls long_calls_;
-  const HostWith host_;
+  const raftcs_kept_views_t keeping_{sizeof keeping_, 0, this, &kept_, &keep_view, &use_view};
+  const HostWith keeping_host_, host_;
   const std::unique_ptr<files::Store> store_;
   void* sm_ = nullptr;
 };
@@ -87,6 +130,7 @@ void Readers::end() {
   if (store_ == nullptr) return;
   store_->end_views({RAFTCS_ERR_BUSY, "the service is restarting"});
   store_.reset();
+  kept_views_.close();
 }
 
 std::shared_ptr<const files::View> Readers::view() {
@@ -98,6 +142,7 @@ Status Readers::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                       const rsm::Patience& patience) {
   std::shared_ptr<const files::View> moment = view();
   if (moment == nullptr) return {RAFTCS_ERR_BUSY, "the service is restarting"};
+  expire_views(query.cluster_time_ns);
   std::unique_ptr<Reader> reader;
   {
     const std::lock_guard lock(mutex_);
@@ -106,7 +151,8 @@ Status Readers::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
       idle_.pop_back();
     }
   }
-  if (reader == nullptr) reader = std::make_unique<Reader>(type_, host_, numbers_, scratch_);
+  if (reader == nullptr)
+    reader = std::make_unique<Reader>(type_, host_, numbers_, scratch_, kept_views_);
   Status done = reader->query(service_, std::move(moment), query, sink, patience);
   if (!done.is_ok()) return done;
   const std::lock_guard lock(mutex_);

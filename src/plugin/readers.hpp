@@ -13,6 +13,7 @@
 
 #include "checkpoints/view.hpp"
 #include "plugin/file_numbers.hpp"
+#include "plugin/kept_views.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
@@ -31,6 +32,7 @@ class Readers final : public rsm::Beside {
   std::unique_lock<std::mutex> call() { return std::unique_lock(calls_); }
   // Call this when the main instance is destroyed or restored. Running queries fail soon after.
   void end();
+  void expire_views(int64_t cluster_time_ns) { kept_views_.expire(cluster_time_ns); }
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) override;
@@ -44,6 +46,7 @@ class Readers final : public rsm::Beside {
   const std::string service_;
   const std::shared_ptr<FileNumbers> numbers_;
   const ScratchDirectory scratch_;
+  KeptViews kept_views_;
   std::mutex calls_;
   std::shared_ptr<files::Store> store_;  // null after end()
   std::mutex mutex_;                     // guards idle_

@@ -78,6 +78,8 @@ class WrappedType {
     t.flags |= flags;
     t.destroy = [](void* sm) { delete &in(sm); };
     t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
+      if constexpr (requires { &Instance::expire_views; })
+        in(sm).expire_views(batch->cluster_time_ns);
       return in(sm).call([&] { return in(sm).type().apply(in(sm).sm(), batch, sink); });
     };
     t.query = [](void* sm, const raftcs_query_t* query, const raftcs_sink_t* sink) {

@@ -2,6 +2,7 @@
 #ifdef RAFTCS_ABI_PLUGIN_HEADER
 #include "raftcs_method.h"
 #include "raftcs_plugin.h"
+#include "raftcs_plugin_kept_views.h"
 #include "raftcs_sim.h"
 #else
 #include "raftcs.h"

@@ -10,6 +10,7 @@
 #include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_plugin.hpp"
+#include "raftcs_plugin_kept_views.h"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
 
@@ -27,12 +28,21 @@ class Places final : public raftcs_sm::FilesMachine {
     raftcs_sm::File file = files().open("places");
     const std::string number = std::to_string(command.index) + " ";
     for (uint64_t n = 0; n < kPlaces; ++n) file.write(n * 3'000, number);
+    if (command.data == "large") files().open("large").write(0, std::string(65 << 20, number[0]));
     answer.reply(0, number);
   }
   void query(const raftcs_sm::Query& query, raftcs_sm::Answer& answer) override {
     raftcs_sm::File file = files().open("places");
     if (query.data == "throws") throw raftcs_sm::Error(RAFTCS_ERR_INTERNAL, "as it was asked");
     if (query.data == "writes") file.write(0, "mine ");
+    if (query.data.starts_with("keep ") || query.data.starts_with("use ")) {
+      const auto* views = static_cast<const raftcs_kept_views_t*>(
+          host()->extension(host(), RAFTCS_KEPT_VIEWS_EXTENSION));
+      const uint64_t key = std::stoull(std::string(query.data.substr(4)));
+      if ((query.data[0] == 'k' ? views->keep : views->use)(views, key) != RAFTCS_OK)
+        return answer.reply(0, "not kept");
+    }
+    if (query.data == "use 0") file.write(0, "mine ");
     std::string first = read(file, 0);
     if (query.data == "waits")
       while (read(file, 1) != "never") std::this_thread::yield();
@@ -78,12 +88,13 @@ struct Served {
   void apply(rsm::OpsWriter& ops) {
     rsm::ApplyOutput out;
     const Status applied = machine.apply(
-        {Index(++index), Term(1), raft::EntryType::ops, LogTime{5}, ops.take()}, &out);
+        {Index(++index), Term(1), raft::EntryType::ops, LogTime{time_ns}, ops.take()}, &out);
     ASSERT_TRUE(applied.is_ok()) << applied.text();
   }
-  void command() {
+  void command(std::string_view text = "") {
     rsm::OpsWriter ops;
-    ops.add_command(SessionNum(1), RequestId(++request), RequestId(1), ServiceNum(1), nullptr, 0);
+    ops.add_command(SessionNum(1), RequestId(++request), RequestId(1), ServiceNum(1), text.data(),
+                    text.size());
     apply(ops);
   }
   rsm::QueryBeside begin(const std::string& text) const {
@@ -96,6 +107,7 @@ struct Served {
   PlacesHost host;
   rsm::Machine machine{host, {}};
   uint64_t index = 0, request = 0;
+  int64_t time_ns = 5;
 };
 
 }  // namespace
@@ -140,6 +152,54 @@ TEST(Readers, AreCancelledWhenTheCallerGivesUp) {
   EXPECT_EQ(result.status.code(), RAFTCS_ERR_RESOURCE_LIMIT);
   EXPECT_NE(result.status.text().find("took too long"), std::string::npos);
   EXPECT_EQ(served.ask(""), "2");
+}
+
+TEST(Readers, ReadAKeptViewUntilTheEndOfAQuery) {
+  Served served;
+  EXPECT_EQ(served.ask("use 0"), "not kept");
+  EXPECT_EQ(served.ask("keep 0"), "2");
+  EXPECT_EQ(served.ask("keep 1"), "2");
+  served.command();
+  EXPECT_EQ(served.ask("use 0"), "mine");
+  EXPECT_EQ(served.ask("use 1"), "2");
+  EXPECT_EQ(served.ask(""), "3");
+  EXPECT_EQ(served.ask("keep 1"), "3");
+  served.command();
+  EXPECT_EQ(served.ask("use 1"), "3");
+}
+
+TEST(Readers, KeepOnlyTheViewsThatWereUsedLast) {
+  Served served;
+  for (size_t key = 1; key <= KeptViews::kViewsMax; ++key)
+    served.ask("keep " + std::to_string(key));
+  EXPECT_EQ(served.ask("use 1"), "2");
+  served.ask("keep 1000");
+  EXPECT_EQ(served.ask("use 1"), "2");
+  EXPECT_EQ(served.ask("use 2"), "not kept");
+  EXPECT_EQ(served.ask("use 3"), "2");
+}
+
+TEST(Readers, CommandsAloneExpireAKeptView) {
+  Served served;
+  served.ask("keep 1");
+  // These queries have the earlier time, so they expire nothing themselves.
+  const rsm::QueryBeside use = served.begin("use 1");
+  const auto ask = [&] { return use({0, [] { return false; }}).data.str(); };
+  served.time_ns += KeptViews::kUnusedNs;
+  served.command();
+  EXPECT_EQ(ask(), "2");
+  ++served.time_ns;
+  served.command();
+  EXPECT_EQ(ask(), "not kept");
+}
+
+TEST(Readers, AQueryIsRepeatedIfItsKeptViewHasLostItsPages) {
+  Served served;
+  served.command("large");
+  served.ask("keep 1");
+  served.command("large");
+  EXPECT_EQ(served.begin("use 1")({0, [] { return false; }}).status.code(), RAFTCS_ERR_BUSY);
+  EXPECT_EQ(served.ask(""), "4");
 }
 
 TEST(Readers, ReturnBusyWhenTheServiceIsGone) {

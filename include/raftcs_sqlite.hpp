@@ -153,15 +153,16 @@ class Sqlite {
     if (is_old && sqlite3_changes64(db_) != 0) control(no_changes_);
   }
 
-  // Opens one transaction for several queries, which ends with this object. It is valid while the
-  // files are as they were at the first query, and while its changes are in memory: see
-  // has_written().
+  // Opens one transaction for several queries, which ends with release() or with this object. It is
+  // valid while the files are as they were at the first query, and while its changes are in memory:
+  // see has_written().
   template <class F>
   void hold(const Query& query, F&& f) {
     const SqliteUtcScope utc;
     set_time(query.time_ns / 1'000'000);
     set_seed(static_cast<uint64_t>(query.time_ns));
     if (sqlite3_get_autocommit(db_) != 0) {
+      is_query_ = true;
       follow_statistics();
       follow();
       start(begin_read_);
@@ -170,8 +171,16 @@ class Sqlite {
       f();
     } catch (...) {
       has_ended_ = sqlite3_get_autocommit(db_) != 0;
+      must_renew_ = true;
       throw;
     }
+  }
+  // Rolls back the transaction of hold(), and keeps the parsed schema. Requires: !has_written().
+  void release() {
+    const SqliteUtcScope utc;
+    has_ended_ = has_last_row_ = false;
+    if (sqlite3_get_autocommit(db_) == 0) control(rollback_);
+    renew();
   }
   bool has_written() const { return files_.has_written(); }
 

@@ -22,7 +22,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     functions.cpp held_pages.cpp history.cpp id_allocator.cpp insert_text.cpp limits.cpp
     local_files.cpp lock.cpp memory.cpp parts.cpp recorder.cpp regexp.cpp reservations.cpp
     results.cpp row_numbers.cpp service_commits.cpp service_trials.cpp shared_transaction.cpp
-    skipped_ids.cpp sqlite_randomness.cpp steps.cpp tuning.cpp)
+    skipped_ids.cpp sqlite_randomness.cpp steps.cpp trials.cpp tuning.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
   target_compile_definitions(sql_objects PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)  # for sqlite3.h

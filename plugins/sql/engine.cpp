@@ -161,6 +161,26 @@ void Engine::vacuum() {
   db_.vacuum();
 }
 
+void Engine::release() {
+  const Ending ending{this};
+  counts_ = {};
+  db_.release();
+}
+
+size_t Engine::memory_bytes() {
+  const auto used = [this](int kind) {
+    int bytes = 0, highest = 0;
+    sqlite3_db_status(db_.c(), kind, &bytes, &highest, 0);
+    return static_cast<size_t>(bytes);
+  };
+  const std::pair schema_of(db_.connections(), db_.alterations());
+  if (std::exchange(measured_.schema_of, schema_of) != schema_of)
+    measured_.schema_bytes = used(SQLITE_DBSTATUS_SCHEMA_USED);
+  if (std::exchange(measured_.statements, kept_.size()) != kept_.size())
+    measured_.statement_bytes = used(SQLITE_DBSTATUS_STMT_USED);
+  return used(SQLITE_DBSTATUS_CACHE_USED) + measured_.schema_bytes + measured_.statement_bytes;
+}
+
 void Engine::allow_large_statements() {
   is_large_ = true;
   deadline_.at.reset();
@@ -537,6 +557,7 @@ void Engine::end(const Prepared& one, int64_t changes_before) {
   steps_left_ -=
       counted.steps > INT32_MAX ? counted.steps : int64_t{steps};  // SQLite's count wraps
   files_.add_work(steps);
+  sqlite3_stmt_status(one.made, SQLITE_STMTSTATUS_SORT, 1);  // parts.cpp asks for each run
   sqlite3_reset(one.made);
   if (&one == &once_) sqlite3_finalize(std::exchange(once_.made, nullptr));
 }

@@ -48,6 +48,8 @@ constexpr uint32_t kSessionLocksFrom = 10;
 constexpr uint32_t kCountsFrom = 12;
 // From this one on, a feed of all tables is refused if it would omit an ordinary table.
 constexpr uint32_t kCompleteFeedsFrom = 14;
+// From this one on, a client can ask for a short first part of a large result.
+constexpr uint32_t kShortPartsFrom = 14;
 
 // The statements would exceed a limit.
 struct TooMuchWork {
@@ -82,6 +84,7 @@ class Engine {
 
   raftcs_sm::Sqlite& db() { return db_; }
   LocalFiles& files() { return files_; }
+  const LocalFiles& files() const { return files_; }
   uint32_t version() const { return version_; }
   bool is_corrected() const { return version_ >= kCorrectedFrom; }
   // NULL except in commands from kCorrectedFrom on.
@@ -142,6 +145,12 @@ class Engine {
       f();
     });
   }
+
+  // Rolls that transaction back. The connection can then begin another.
+  void release();
+  bool is_writing() const { return sqlite3_txn_state(db_.c(), "main") == SQLITE_TXN_WRITE; }
+  // About what the page cache, the parsed schema and the prepared statements occupy.
+  size_t memory_bytes();
 
   // Seeds random() for a `run`. A repeated command gets new numbers; a repeated query gets the
   // same.
@@ -303,6 +312,11 @@ class Engine {
     int period = 0;
     bool shortens_values = false;
   } counting_;
+  struct Measured {  // SQLite walks the schema and the statements to find their size
+    std::pair<uint64_t, uint64_t> schema_of;  // connections and alterations
+    size_t statements = 0;
+    size_t schema_bytes = 0, statement_bytes = 0;
+  } measured_;
 };
 
 }  // namespace sql

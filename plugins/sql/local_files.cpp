@@ -112,8 +112,8 @@ LocalFiles::Overlay& LocalFiles::overlay() {
 }
 
 void LocalFiles::add_work(uint64_t steps) {
-  if ((unreported_steps_ += steps) < kStepsPerHeartbeat) return;
-  unreported_steps_ = 0;
+  if ((work_ += steps) - reported_work_ < kStepsPerHeartbeat) return;
+  reported_work_ = work_;
   if (host_ && host_->long_calls != nullptr) host_->long_calls->progress(host_->long_calls);
 }
 

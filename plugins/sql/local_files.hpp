@@ -64,7 +64,8 @@ class LocalFiles {
 
   // Reports progress to the host after enough steps of SQLite's machine, or as much I/O.
   void add_work(uint64_t steps);
-  bool is_cancelled() const;  // the host no longer waits for the query
+  uint64_t work() const { return work_; }  // in such steps, since this object was created
+  bool is_cancelled() const;               // the host no longer waits for the query
 
  private:
   static constexpr uint32_t kDatabase = 0;
@@ -91,7 +92,7 @@ class LocalFiles {
   std::map<uint32_t, ScratchFile> scratch_;
   bool has_overlay_ = false;
   std::unique_ptr<Overlay> overlay_;  // from the first write on
-  uint64_t unreported_steps_ = 0;
+  uint64_t work_ = 0, reported_work_ = 0;
 };
 
 }  // namespace sql

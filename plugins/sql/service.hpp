@@ -8,6 +8,7 @@
 
 #include "history.hpp"
 #include "parts.hpp"
+#include "raftcs_plugin_kept_views.h"
 #include "shared_transaction.hpp"
 #include "steps.hpp"
 #include "trials.hpp"
@@ -38,8 +39,17 @@ class SqlService : public raftcs_sm::FilesMachine {
   void session_ended(const raftcs_sm::SessionEvent& event, Answer&) override;
 
  private:
-  struct From {
-    int64_t version = 0, row = 0;
+  struct Run {
+    Unpacker statements;
+    uint32_t count;
+    Cursor from;
+    Item time, seed;
+    std::string_view packed_statements, packed_time_and_seed;
+
+    // All that its result depends on, except the database.
+    std::string identity() const {
+      return std::string(packed_statements) + std::string(packed_time_and_seed);
+    }
   };
 
   static uint64_t hash_of(std::string_view name) { return std::hash<std::string_view>()(name); }
@@ -121,9 +131,13 @@ class SqlService : public raftcs_sm::FilesMachine {
   static std::vector<std::string_view> read_tables(Unpacker* in);
   void follow(const Command& command, Unpacker in, Packer* out);
   void read_changes(Unpacker in, const Query& query, Packer* out);
-  void run(Unpacker in, uint32_t fields, const Query* query, Packer* out);
-  static From read_from(Unpacker* in, const Query* query);
+  Run read_run(Unpacker in, uint32_t fields, const Query* query) const;
+  void run_query(Run asked, const Query& query, Packer* out);
+  void run(Run asked, const Query* query, Packer* out);
   uint32_t version() const;
+  // A view's key is the version of its database. Both return false if there is no such view.
+  bool keep_view(uint32_t key) const { return views_ && views_->keep(views_, key) == RAFTCS_OK; }
+  bool use_view(int64_t key) const;
 
   // service_commits.cpp
   void admit(const Command& command, std::string_view sender);
@@ -143,6 +157,9 @@ class SqlService : public raftcs_sm::FilesMachine {
 
   // service_trials.cpp
   void try_steps(Unpacker in, uint32_t fields, bool is_large, const Query& query, Packer* out);
+  std::unique_ptr<Trial> begin_trial(std::string_view name, int64_t turn, const Query& query);
+  std::unique_ptr<Trial> resume_trial(std::unique_ptr<Trial> trial, const Program& program,
+                                      const Query& query);
   template <class F>
   void try_large(std::string_view name, int64_t turn, uint32_t before, const Query& query,
                  Packer* out, F&& f);
@@ -154,10 +171,11 @@ class SqlService : public raftcs_sm::FilesMachine {
   std::optional<Engine> engine_;
   std::optional<History> history_;  // created at the first subscription
   Reservations reservations_;       // for commands; a query reads those of its own view
-  Parts parts_;
-  Trials trials_;
+  std::shared_ptr<Parts> parts_;
+  std::shared_ptr<Trials> trials_;
   std::shared_ptr<LargeTrial> large_trial_;
   const raftcs_long_calls_t* long_calls_ = nullptr;
+  const raftcs_kept_views_t* views_ = nullptr;  // only in an instance for concurrent queries
   // Caches the lock file's state, so that most commands need not read the file.
   bool is_lock_wanted_ = false;
   std::string writer_;

@@ -19,7 +19,8 @@ void SqlService::try_large(std::string_view name, int64_t turn, uint32_t before,
   const auto run_steps = [&](Packer* results) {
     const Host here{files(), long_calls_};
     if (before == 0) trial = std::make_unique<Trial>(name, turn, here, version(), query);
-    if (!trial || !trial->is_at(name, turn, before, version())) throw Refusal{kForgotten, "\x90"};
+    if (!trial || !trial->is_at(name, turn, before) || trial->version != version())
+      throw Refusal{kForgotten, "\x90"};
     Engine& engine = trial->engine;
     engine.files().attach(here);
     try {
@@ -89,40 +90,69 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
 
   if (before == 0) numbers_->release(program.name, steps.empty() ? 0 : turn);
   if (before == 0 && steps.empty()) {
-    trials_.end(name);
+    trials_->end(name);
     out->array(0);
     return;
   }
-  Trial* const trial = before == 0
-                           ? &trials_.begin(name, turn, {files(), long_calls_}, version(), query)
-                           : trials_.find(name, turn, before, version(), query.time_ns);
-  if (trial == nullptr ||
-      (before != 0 && (!last_exchange || last_exchange != trial->last_exchange)))
-    throw Refusal{kForgotten, "\x90"};
-  bool is_kept = false;
-  const auto keep = [&](uint32_t count) {
-    trial->steps = count;
-    // Only the holder of the write lock may keep scratch files between queries.
-    is_kept = !trial->engine.db().has_written() && !trial->engine.is_over();
-    if (!is_kept) trials_.end(name);
-  };
+  std::unique_ptr<Trial> trial;
+  if (before == 0)
+    trial = begin_trial(name, turn, query);
+  else if (last_exchange)
+    trial = resume_trial(trials_->take(name, turn, before, *last_exchange), program, query);
+  if (!trial) throw Refusal{kForgotten, "\x90"};
+  Engine& engine = trial->engine;
+  std::optional<uint32_t> steps_run;  // nullopt: the trial cannot continue
   Refusal outcome = outcome_of([&](Packer* results) {
-    Engine& engine = trial->engine;
     try {
       engine.hold(query, [&] { try_steps(engine, steps, before, program, part, results); });
     } catch (const raftcs_sm::Sqlite::Refused&) {  // the transaction continues after an error
       trial_has_ended_ = engine.db().has_ended();
-      keep(at_ + 1);
-      throw;
-    } catch (...) {
-      trials_.end(name);
+      steps_run = at_ + 1;
       throw;
     }
-    keep(at_);
+    steps_run = at_;
   });
-  if (is_kept) trial->last_exchange = exchange_hash(query.data, outcome.reply);
+  const bool only_reads = !engine.is_writing() && !engine.is_over();
+  // A transaction that only reads may stay in the past. Its first write must see the present.
+  if (trial->version != program.last_change && !only_reads) {
+    outcome = {kForgotten, "\x90"};
+    steps_run.reset();
+  }
+  trial->last_exchange.reset();
+  if (steps_run && !engine.is_over()) {
+    trial->steps = *steps_run;
+    trial->last_exchange = exchange_hash(query.data, outcome.reply);
+    // Cheap steps run again instead. That holds no old pages, and fresher reads conflict less.
+    trial->has_view = only_reads && trial->is_costly() && keep_view(trial->version);
+  }
+  trials_->give_back(std::move(trial), query.time_ns);
   if (outcome.code != kDone) throw Refusal(std::move(outcome));
   out->append(outcome.reply);
+}
+
+std::unique_ptr<Trial> SqlService::begin_trial(std::string_view name, int64_t turn,
+                                               const Query& query) {
+  const Host here{files(), long_calls_};
+  const uint32_t present = version();
+  std::unique_ptr<Trial> trial = trials_->take_spare(name, present);
+  if (!trial) return std::make_unique<Trial>(name, turn, here, present, query);
+  trial->restart(name, turn, here, present);
+  return trial;
+}
+
+// Returns NULL if the files that the trial has read are gone.
+std::unique_ptr<Trial> SqlService::resume_trial(std::unique_ptr<Trial> trial,
+                                                const Program& program, const Query& query) {
+  if (!trial || trial->engine.version() != query.apply_version) return nullptr;
+  // The holder of the write lock relies on reading the present.
+  const bool can_continue =
+      trial->version == program.last_change ||
+      (trial->has_view && !program.has_write_lock && use_view(trial->version));
+  trial->engine.files().attach({files(), long_calls_});
+  if (can_continue) return trial;
+  trial->last_exchange.reset();
+  trials_->give_back(std::move(trial), query.time_ns);
+  return nullptr;
 }
 
 void SqlService::try_steps(Engine& engine, const std::vector<Step>& steps, uint32_t before,

@@ -27,6 +27,11 @@ void SqlService::begin() {
   StatementMemory::install();
   long_calls_ = static_cast<const raftcs_long_calls_t*>(
       host()->extension(host(), RAFTCS_LONG_CALLS_EXTENSION));
+  views_ = static_cast<const raftcs_kept_views_t*>(
+      host()->extension(host(), RAFTCS_KEPT_VIEWS_EXTENSION));
+  const void* const group = views_ != nullptr ? views_->group : this;
+  trials_ = shared_cache<Trials>(group);
+  parts_ = shared_cache<Parts>(group);
   note_lock();
   reservations_ = Reservations(files());
   sharing_.emplace(files());
@@ -46,7 +51,7 @@ void SqlService::apply_batch(const raftcs_sm::CommandBatch& batch) {
 }
 
 void SqlService::apply(const Command& command, Answer& answer) {
-  parts_.forget(command.time_ns);
+  parts_->forget(command.time_ns);
   // The holder of the write lock must skip the same ids in its trial and in its commit.
   if (writer_.empty()) reservations_.expire(command.time_ns);
   Recorded recorded;
@@ -75,8 +80,8 @@ void SqlService::apply(const Command& command, Answer& answer) {
 }
 
 void SqlService::query(const Query& query, Answer& answer) {
-  parts_.forget(query.time_ns);
-  trials_.forget(query);
+  parts_->forget(query.time_ns);
+  trials_->forget(query.time_ns);
   answer_with(answer, [&](Packer* out) {
     Unpacker in(query.data);
     const uint32_t fields = in.next(Kind::array, "an array").count;
@@ -94,7 +99,7 @@ void SqlService::query(const Query& query, Answer& answer) {
       return add_effects({files(), long_calls_}, query, read_steps(&in, query.apply_version), out);
     if (what == "status" && fields == 1) return out->append(Lock(files()).status(query.time_ns));
     if (what != "run") throw Malformed("there is no such query");
-    engine_->transaction(query, [&] { run(in, fields, &query, out); });
+    run_query(read_run(in, fields, &query), query, out);
   });
 }
 
@@ -125,14 +130,14 @@ void SqlService::leap(const raftcs_sm::Leap& to) {
 size_t SqlService::apply_shared(const raftcs_sm::CommandBatch& batch, size_t from) {
   if (!recorder_.followed().empty() || is_lock_wanted_ || !reservations_.all().empty()) return 0;
   const auto replies = sharing_->apply(*engine_, batch, from, [this](const Command& command) {
-    parts_.forget(command.time_ns);
+    parts_->forget(command.time_ns);
     numbers_->written(command.session, command.time_ns);
     Unpacker in(command.data);
     const uint32_t fields = in.next().count;
     in.skip();  // "run"
     Packer out;
     engine_->counts() = {};
-    run(in, fields, nullptr, &out);
+    run(read_run(in, fields, nullptr), nullptr, &out);
     return engine_->counts().added_to(out.take());
   });
   for (size_t i = 0; i < replies.size(); ++i) batch.answer(from + i).reply(kDone, replies[i]);
@@ -149,7 +154,7 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
     if (is_corrected) engine_->allow_maintenance();
     engine_->respect(reservations_, {});
     try {
-      run(in, fields, nullptr, out);
+      run(read_run(in, fields, nullptr), nullptr, out);
     } catch (const raftcs_sm::Sqlite::Refused& why) {
       const bool is_constraint = (why.code() & 0xff) == SQLITE_CONSTRAINT;
       if (!is_corrected || !is_constraint || at_ + 1 != in.next().count ||
@@ -265,7 +270,7 @@ void SqlService::read_changes(Unpacker in, const Query& query, Packer* out) {
 }
 
 // ["run", [statement, ...], from, time_ms, seed]; `query` is NULL for a command
-void SqlService::run(Unpacker in, uint32_t fields, const Query* query, Packer* out) {
+SqlService::Run SqlService::read_run(Unpacker in, uint32_t fields, const Query* query) const {
   const bool is_named = fields == 6 && query == nullptr && engine_->is_corrected();
   if (fields < 2 || (fields > 5 && !is_named)) throw Malformed("run has 1 to 4 values");
   const std::string_view begin = in.rest();
@@ -274,21 +279,33 @@ void SqlService::run(Unpacker in, uint32_t fields, const Query* query, Packer* o
   Unpacker behind = in;  // reads ahead: the time and seed apply to all statements
   for (uint32_t i = 0; i < count; ++i) behind.skip();
   const std::string_view statements = begin.substr(0, begin.size() - behind.rest().size());
-  const From from = fields > 2 ? read_from(&behind, query) : From{};
-  const std::string_view circumstances = behind.rest();
-  const auto identity = [&] { return std::string(statements) + std::string(circumstances); };
+  const Cursor from = fields > 2 ? read_cursor(&behind, query) : Cursor{};
+  const std::string_view time_and_seed = behind.rest();
   const Item time = fields > 3 ? behind.next() : Item{};
   const Item seed = fields > 4 ? behind.next() : Item{};
-  if (time.kind == Kind::integer) engine_->db().set_time(time.integer);
-  if (seed.kind == Kind::integer) engine_->seed_run(time.integer, seed.integer);
   if (is_named) behind.skip();
   if (!behind.at_end()) throw Malformed("something follows that has no meaning");
-  if (from.row > 0) {
-    const std::string* kept = parts_.find(identity(), from.version, from.row, query->time_ns);
-    if (kept != nullptr) return out->append(*kept);
-    if (from.version != version()) throw Refusal{kChanged, "\x90"};
-  }
+  return {in, count, from, time, seed, statements, time_and_seed};
+}
 
+// A later part comes from the buffer, else from the database as the first part saw it, else from
+// the present database if that gives the same earlier rows.
+void SqlService::run_query(Run asked, const Query& query, Packer* out) {
+  Cursor& from = asked.from;
+  if (views_ == nullptr) from.first_rows = 0;
+  if (from.row > 0) {
+    if (parts_->add_part(asked.identity(), from, query.time_ns, out)) return;
+    if (from.version != version() && !use_view(from.version) && from.digest.empty())
+      throw Refusal{kChanged, "\x90"};
+  }
+  engine_->transaction(query, [&] { run(asked, &query, out); });
+}
+
+void SqlService::run(Run asked, const Query* query, Packer* out) {
+  if (asked.time.kind == Kind::integer) engine_->db().set_time(asked.time.integer);
+  if (asked.seed.kind == Kind::integer) engine_->seed_run(asked.time.integer, asked.seed.integer);
+  Unpacker& in = asked.statements;
+  const uint32_t count = asked.count;
   out->array(count);
   std::string_view sql;
   for (at_ = 0; at_ < count; ++at_) {
@@ -301,20 +318,20 @@ void SqlService::run(Unpacker in, uint32_t fields, const Query* query, Packer* o
       continue;
     }
     const uint32_t now = version();
-    std::vector<Part> parts = result_in_parts(*engine_, sql, parameters, from.row, now, *out);
+    auto [parts, is_paged] = result_in_parts(*engine_, sql, parameters, asked.from, now, *out);
     *out = std::move(parts[0].reply);
     parts.erase(parts.begin());
-    if (!parts.empty()) parts_.keep(identity(), now, std::move(parts), query->time_ns);
+    if (is_paged) keep_view(now);
+    if (!parts.empty()) parts_->keep(asked.identity(), now, std::move(parts), query->time_ns);
   }
 }
 
-SqlService::From SqlService::read_from(Unpacker* in, const Query* query) {
-  const Item from = in->next();
-  if (from.kind == Kind::nil) return {};
-  if (from.kind != Kind::array || from.count != 2 || query == nullptr)
-    throw Malformed("a query may go on from [version, row], a command from nothing");
-  const int64_t version = in->next(Kind::integer, "a version").integer;
-  return From{version, in->next(Kind::integer, "the number of a row").integer};
+bool SqlService::use_view(int64_t key) const {
+  if (views_ == nullptr) return false;
+  const raftcs_status_t status = views_->use(views_, static_cast<uint64_t>(key));
+  if (status != RAFTCS_OK && status != RAFTCS_ERR_NOT_FOUND)
+    throw raftcs_sm::Error(status, "an earlier state of the database could not be opened");
+  return status == RAFTCS_OK;
 }
 
 // SQLite's change counter: it grows with each transaction that has changed something.

@@ -1,11 +1,10 @@
 // trials.hpp: caches an open transaction's effects between queries, so that its earlier steps need
-// not run again. Valid only until another client changes the database.
+// not run again. A trial that has written is valid only until another client changes the database.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
 #include <list>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -14,6 +13,7 @@
 
 #include "engine.hpp"
 #include "results.hpp"
+#include "shared_cache.hpp"
 
 namespace sql {
 
@@ -30,10 +30,11 @@ struct Trial {
   int64_t turn;        // which transaction of the program
   Engine engine;       // in a transaction that stays open
   uint32_t version;    // of the database
-  int64_t time_ns;     // of the last query
   uint32_t steps = 0;  // that it has run
-
-  std::optional<int64_t> last_exchange;  // exchange_hash(); a continuation must name it
+  // exchange_hash(), which a continuation must name. Without it, only the engine is of use.
+  std::optional<int64_t> last_exchange;
+  bool has_view = false;  // it has only read, and the host was asked to keep `version`
+  uint64_t work_before;
 
   Trial(std::string_view name_, int64_t turn_, const Host& host, uint32_t version_,
         const raftcs_sm::Query& query)
@@ -41,52 +42,45 @@ struct Trial {
         turn(turn_),
         engine(host, query.apply_version),
         version(version_),
-        time_ns(query.time_ns) {}
+        work_before(engine.files().work()) {}
   ~Trial() { engine.files().detach(); }
 
-  bool is_at(std::string_view other_name, int64_t other_turn, uint32_t other_steps,
-             uint32_t other_version) const {
-    return name == other_name && turn == other_turn && steps == other_steps &&
-           version == other_version;
+  // Begins another transaction on this connection. A new one would parse the whole schema.
+  void restart(std::string_view new_name, int64_t new_turn, const Host& host, uint32_t new_version);
+  bool is_at(std::string_view other_name, int64_t other_turn, uint32_t other_steps) const {
+    return name == other_name && turn == other_turn && steps == other_steps;
   }
+  // Whether running its steps again would cost much more than one simple statement.
+  bool is_costly() const;
 };
 
+// The trials that no query is using. Threads: any.
 class Trials {
  public:
-  // Starts an empty trial, which replaces any with this name.
-  Trial& begin(std::string_view name, int64_t turn, const Host& host, uint32_t version,
-               const raftcs_sm::Query& query) {
-    end(name);
-    if (all_.size() >= kMost) all_.pop_back();
-    return all_.emplace_front(name, turn, host, version, query);
-  }
+  // Returns a trial to restart, or NULL if there is room for one more. Prefers the client's own,
+  // then one that cannot continue at this version of the database, then the oldest.
+  std::unique_ptr<Trial> take_spare(std::string_view name, uint32_t version);
   // NULL: it is not here, or not in this state.
-  Trial* find(std::string_view name, int64_t turn, uint32_t steps, uint32_t version,
-              int64_t now_ns) {
-    for (auto one = all_.begin(); one != all_.end(); ++one) {
-      if (!one->is_at(name, turn, steps, version)) continue;
-      all_.splice(all_.begin(), all_, one);
-      one->time_ns = now_ns;
-      return &*one;
-    }
-    return nullptr;
-  }
-  // Evicts trials that are old, or that began under another behaviour version.
-  void forget(const raftcs_sm::Query& query) {
-    all_.remove_if([&](const Trial& one) {
-      return one.time_ns < query.time_ns - kForgottenNs ||
-             one.engine.version() != query.apply_version;
-    });
-  }
-  void end(std::string_view name) {
-    all_.remove_if([name](const Trial& one) { return one.name == name; });
-  }
+  std::unique_ptr<Trial> take(std::string_view name, int64_t turn, uint32_t steps,
+                              int64_t last_exchange);
+  void give_back(std::unique_ptr<Trial> trial, int64_t now_ns);
+  void end(std::string_view name);
+  void forget(int64_t now_ns);  // evicts the trials that were not used recently
 
  private:
-  static constexpr size_t kMost = 8;  // each has up to 8 MB of pages
+  static constexpr size_t kTrialsMax = 64, kBytesMax = 128 << 20;
   static constexpr int64_t kForgottenNs = 60'000'000'000;
+  struct Idle {
+    std::unique_ptr<Trial> trial;
+    size_t bytes;
+    int64_t used_ns;
+  };
+  using Place = std::list<Idle>::iterator;
+  std::unique_ptr<Trial> remove(Place place);
 
-  std::list<Trial> all_;  // most recently used first
+  std::mutex mutex_;
+  std::list<Idle> all_;  // most recently used first
+  size_t bytes_ = 0;
 };
 
 // The trial of the write lock's holder, which may have gigabytes in scratch files. Any instance of
@@ -101,14 +95,7 @@ class LargeTrial {
 
   // By connection, since one process may host services of the same name in several clusters.
   static std::shared_ptr<LargeTrial> of(std::string_view name) {
-    static std::mutex mutex;
-    static std::map<std::string, std::weak_ptr<LargeTrial>> all;
-    const std::lock_guard lock(mutex);
-    std::erase_if(all, [](const auto& one) { return one.second.expired(); });
-    std::weak_ptr<LargeTrial>& known = all[std::string(name)];
-    std::shared_ptr<LargeTrial> found = known.lock();
-    if (!found) known = found = std::make_shared<LargeTrial>();
-    return found;
+    return shared_cache<LargeTrial>(std::string(name));
   }
 
   // Clients send a slow query again. The copy must neither run nor occupy a thread for long.

@@ -15,7 +15,11 @@ constexpr char kAsksForCounts[] = "/*raftcs_counts*/select 0";
 constexpr size_t kRunStatementsMax = 65'536;
 constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
-constexpr size_t kOpenMax = 64;  // maximum size of open_
+constexpr size_t kOpenMax = 1'024;  // maximum size of open_
+// A large result begins with so many rows, because the program may want no more. They are few, so
+// that a program that reads on soon asks for the rest, while the member still has that state.
+constexpr int64_t kFirstRows = 10;
+constexpr size_t kShortQueryBytesMax = 16 << 10;  // longer ones are not worth sending twice
 
 template <class F>
 void for_each_part(const Statement& statement, F&& use) {
@@ -282,6 +286,9 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   }
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
   run_.statements = out.take();
+  if (only_reads && asked.size() == 1 && !asked[0].statement.is_several &&
+      run_.statements.size() <= kShortQueryBytesMax)
+    run_.from = Message().array(2).number(kFirstRows).number(0).take();
   if (only_reads) return send(RAFTCS_SQL_NEXT_QUERY, payload(run_), &Protocol::ran);
   run_.at.seed &= UINT32_MAX;  // the log index already makes a command's random numbers unique
   return write({payload(run_), run_.statements.slice(own_bytes, run_.statements.size() - own_bytes),
@@ -446,7 +453,10 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
 }
 
 Turn Protocol::attempt_new() {
-  return attempt(transaction_->steps.are_kept() ? transaction_->steps.known() : 0);
+  const Steps& steps = transaction_->steps;
+  // Running the steps again checks the rows that were read late. COMMIT does that in any case.
+  const bool checks_now = !transaction_->read_late.empty() && steps.are_few();
+  return attempt(steps.are_kept() && !checks_now ? steps.known() : 0);
 }
 
 void Protocol::postpone(const Answer& answer) {
@@ -512,6 +522,7 @@ Turn Protocol::tried(const Answer& answer) {
     now.steps.were_forgotten();
     return attempt(0);
   }
+  if (known_ != 0) now.steps.were_kept();
   if (answer.status == RAFTCS_OK && answer.app_code == kTooMuchWork && may_grow()) {
     postpone(answer);
     return grow(&Protocol::not_grown_after_refusal);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.hpp"
@@ -136,12 +137,15 @@ class Steps {
   uint64_t cost() const { return known_cost_; }
 
   // Whether to ask the member to continue after the steps that it has kept. Sending all steps each
-  // time has quadratic cost. The threshold rises whenever the member has forgotten them.
-  bool are_kept() const { return known_bytes_ >= kept_from_; }
-  void were_forgotten() { kept_from_ = 2 * known_bytes_; }
+  // time has quadratic cost, but a miss costs a round trip. So each miss in a row doubles the
+  // number of steps until the next request.
+  bool are_kept() const { return known_ >= kept_from_; }
+  void were_forgotten() { kept_from_ = known_ + std::exchange(pause_steps_, 2 * pause_steps_); }
+  void were_kept() { pause_steps_ = 1; }
+  bool are_few() const { return known_bytes_ < kFewBytes; }
 
  private:
-  static constexpr size_t kKeptFrom = 4096;  // fewer bytes of known steps are simply resent
+  static constexpr size_t kFewBytes = 4096;
 
   size_t packed_bytes_max(size_t step) const;
 
@@ -151,7 +155,7 @@ class Steps {
   size_t known_packed_bytes_ = 0;
   uint64_t known_cost_ = 0;
   bool has_known_writes_ = false;
-  size_t kept_from_ = kKeptFrom;
+  size_t kept_from_ = 1, pause_steps_ = 1;
 };
 
 }  // namespace raftcs::sql

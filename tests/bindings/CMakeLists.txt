@@ -91,7 +91,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET kv AND TARGET queue)
   endif()
   if(python AND TARGET sql)
     foreach(part sql sql_transactions sql_lock sql_follow sql_histories sql_asyncio
-                 sql_differential sql_commits sql_conformance)
+                 sql_differential sql_commits sql_conformance sql_work)
       rcs_binding_python(bindings.python.${part} test_${part}.py $<TARGET_FILE:raftcs> 120
                          ${cluster_environment})
     endforeach()

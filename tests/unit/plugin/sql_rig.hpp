@@ -13,6 +13,7 @@
 
 #include "plugins/sql/packing.hpp"
 #include "raftcs_plugin.h"
+#include "raftcs_plugin_kept_views.h"
 
 namespace sql_rig {
 
@@ -51,6 +52,7 @@ class Files {
     table_.read = [](const raftcs_files_t* f, uint32_t file, uint64_t offset, void* buf, size_t cap,
                      size_t* n) -> raftcs_status_t {
       if (of(f).broken) return RAFTCS_ERR_IO;
+      of(f).page_reads += cap == 4096 ? 1 : 0;
       const std::string& bytes = of(f).all_[file].bytes;
       offset = of(f).in_memory(file, offset);
       *n = offset < bytes.size() ? std::min(cap, bytes.size() - offset) : 0;
@@ -105,7 +107,7 @@ class Files {
   }
 
   bool broken = false;
-  uint64_t writes = 0;
+  uint64_t writes = 0, page_reads = 0;
   Hole hole;
 
  private:
@@ -129,7 +131,9 @@ class Files {
 class Machine {
  public:
   explicit Machine(const std::string& plugin,
-                   const std::map<std::string, std::string>& contents = {}, const Hole& hole = {}) {
+                   const std::map<std::string, std::string>& contents = {}, const Hole& hole = {},
+                   const raftcs_kept_views_t* views = nullptr)
+      : views_(views) {
     void* library = dlopen(plugin.c_str(), RTLD_NOW | RTLD_LOCAL);
     if (library == nullptr) throw std::runtime_error(dlerror());
     void* symbol = dlsym(library, "raftcs_plugin_entry_v1");
@@ -141,6 +145,7 @@ class Machine {
       of(host).logged.emplace_back(text, size);
     };
     host_.extension = [](const raftcs_host_t* host, const char* id) -> const void* {
+      if (std::strcmp(id, RAFTCS_KEPT_VIEWS_EXTENSION) == 0) return of(host).views_;
       return std::strcmp(id, RAFTCS_FILES_EXTENSION) == 0 ? of(host).files.table() : nullptr;
     };
     files.set(contents);
@@ -228,6 +233,7 @@ class Machine {
     return sink;
   }
 
+  const raftcs_kept_views_t* const views_;
   const raftcs_sm_type_t* type_ = nullptr;
   raftcs_host_t host_{};
   void* machine_ = nullptr;
@@ -278,11 +284,22 @@ inline std::string shown(const Answer& answer) {
   return (answer.app_code == 0 ? "" : std::to_string(answer.app_code) + " ") + shown(&in);
 }
 
+// The extension of a host that drops each view at once.
+struct DroppedViews : raftcs_kept_views_t {
+  DroppedViews() : raftcs_kept_views_t{sizeof(raftcs_kept_views_t), 0, nullptr, this, {}, {}} {
+    keep = [](const raftcs_kept_views_t*, uint64_t) -> raftcs_status_t { return RAFTCS_OK; };
+    use = [](const raftcs_kept_views_t*, uint64_t) -> raftcs_status_t {
+      return RAFTCS_ERR_NOT_FOUND;
+    };
+  }
+};
+
 class Database : public Machine {
  public:
   using Contents = std::map<std::string, std::string>;
-  explicit Database(const Contents& contents = {}, const Hole& hole = {})
-      : Machine(kPlugin, contents, hole) {}
+  explicit Database(const Contents& contents = {}, const Hole& hole = {},
+                    const raftcs_kept_views_t* views = nullptr)
+      : Machine(kPlugin, contents, hole, views) {}
   std::string run(const Statements& statements) { return shown(apply(command("run", statements))); }
   std::string ask(const Statements& statements) { return shown(query(command("run", statements))); }
   // The rows of one SELECT.

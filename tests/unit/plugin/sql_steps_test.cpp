@@ -81,8 +81,12 @@ class SqlSteps : public testing::Test {
   std::string commit(const Steps& steps) { return shown(db.apply(packed("commit", steps))); }
   // Tries steps after `before` cached ones, as a client that has received its last reply.
   std::string go_on(const Steps& steps, int64_t before, const std::string& name = "mine") {
+    return go_on(db, steps, before, name);
+  }
+  std::string go_on(Database& instance, const Steps& steps, int64_t before,
+                    const std::string& name) {
     const std::string query = packed("try", steps, name, before, last_exchanges[name]);
-    const Answer answer = db.query(query);
+    const Answer answer = instance.query(query);
     uint64_t hash = 0xcbf29ce484222325;
     for (const char byte : query + answer.bytes)
       hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
@@ -90,7 +94,8 @@ class SqlSteps : public testing::Test {
     return shown(answer);
   }
 
-  Database db;
+  const sql_rig::DroppedViews views;
+  Database db{{}, {}, &views};
   std::map<std::string, int64_t> last_exchanges;  // by name
 };
 
@@ -225,17 +230,72 @@ TEST_F(SqlSteps, OnlyTheTrialWhoseReplyTheClientHasIsContinued) {
   EXPECT_EQ(go_on(read, 1), "7 []");
 }
 
-TEST_F(SqlSteps, AMemberCachesFewTransactionsForAMinute) {  // kMost, kForgottenNs
+TEST_F(SqlSteps, AMemberCachesFewTransactionsForAMinute) {  // kTrialsMax, kForgottenNs
   const std::string count = "select count(*) from t";
   const auto begins = [&](const std::string& name) { return go_on({{count}}, 0, name); };
   const auto goes_on = [&](const std::string& name) { return go_on({{count}}, 1, name) != "7 []"; };
-  for (int i = 0; i < 9; ++i) begins("n" + std::to_string(i));
+  for (int i = 0; i < 65; ++i) begins("n" + std::to_string(i));
   EXPECT_FALSE(goes_on("n0"));
   EXPECT_TRUE(goes_on("n1"));
   db.time_ns += 61'000'000'000;
   begins("new");
   EXPECT_FALSE(goes_on("n2"));
   EXPECT_TRUE(goes_on("new"));
+}
+
+TEST_F(SqlSteps, ParsedSchemasCountAgainstTheCache) {  // kBytesMax
+  db.run({"create view wide as select '" + std::string(2'000'000, 'x') + "'"});
+  // Each connection has that text twice: among its pages, and parsed. The pages alone would fit.
+  for (int i = 0; i < 50; ++i) go_on({{"select 1"}}, 0, "n" + std::to_string(i));
+  EXPECT_EQ(go_on({{"select 1"}}, 1, "n0"), "7 []");
+  EXPECT_NE(go_on({{"select 1"}}, 1, "n30"), "7 []");
+}
+
+TEST_F(SqlSteps, AnyInstanceContinuesATransaction) {
+  Database second(db.files.contents(), {}, &views), of_another_member(db.files.contents());
+  go_on({{"delete from t"}}, 0);
+  const Steps count = {{"select count(*) from t"}};
+  EXPECT_EQ(go_on(of_another_member, count, 1, "mine"), "7 []");
+  EXPECT_EQ(go_on(second, count, 1, "mine"), "[[[[['count(*)', nil]], [[0]], 0, 0], blob of 16]]");
+}
+
+TEST_F(SqlSteps, ACostlyTransactionIsForgottenWithItsView) {
+  go_on(Steps(20, {"select sum(n) from t"}), 0);
+  db.run({"update t set n = n + 1"});
+  EXPECT_EQ(go_on({{"select sum(n) from t"}}, 20), "7 []");
+}
+
+TEST_F(SqlSteps, TransactionsDoNotParseTheSchemaAgain) {
+  for (int i = 0; i < 300; ++i)
+    db.run({"create table t" + std::to_string(i) + "(" + std::string(300, 'a') + ")"});
+  const auto pages_read = [&](const std::string& name) {
+    db.run({"update t set n = n + 100"});
+    const uint64_t before = db.files.page_reads;
+    EXPECT_EQ(go_on({{"delete from t where id = 1"}}, 0, name), "[[[[], [], 1, 0], blob of 8]]");
+    return db.files.page_reads - before;
+  };
+  EXPECT_GT(pages_read("first"), 25u);
+  for (const char* name : {"first", "second", "third"}) EXPECT_LE(pages_read(name), 4u) << name;
+}
+
+TEST_F(SqlSteps, ATransactionLeavesNothingInItsConnection) {
+  const Steps look = {{"select count(*), changes(), total_changes(), last_insert_rowid(), 'a' like "
+                       "'A', (select count(*) from sqlite_schema), (select * from "
+                       "pragma_foreign_keys), (select * from pragma_defer_foreign_keys) from t"},
+                      {"insert into t(n) values (1)"}};
+  for (const uint32_t version : {1, 14}) {
+    db.apply_version = version;
+    const std::string fresh = go_on(look, 0);
+    for (const char* sql :
+         {"insert into t(n) values (40)", "/*raftcs_counts*/select 0", "pragma foreign_keys = off",
+          "pragma defer_foreign_keys = on", "pragma case_sensitive_like = on", "create table u(a)",
+          "pragma last_insert_rowid = '7,3'", "savepoint a; drop table t", "analyze",
+          "insert or rollback into t(n) values (10)",
+          "insert into t values (9223372036854775807, 1)"}) {
+      go_on({{sql}}, 0);
+      EXPECT_EQ(go_on(look, 0), fresh) << version << ": " << sql;
+    }
+  }
 }
 
 TEST_F(SqlSteps, RowIdsAreReservedTemporarily) {  // kOwnedNs, kOwnersMax

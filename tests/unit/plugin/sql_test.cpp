@@ -413,6 +413,69 @@ TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptByt
   EXPECT_EQ(db.ask({"select a from t", "select 1"}).substr(0, 1), "5");  // kResultBytesMax
 }
 
+// A page of a query's result, from the packed cursor on.
+struct Page {
+  Page(Database& db, const std::string& select, const std::string& from = {"\x92\x0a\x00", 3}) {
+    Packer out;
+    out.append("\x93\xa3run\x91\x91");
+    out.text(select);
+    out.append(from);
+    const uint64_t before = db.files.page_reads;
+    const sql_rig::Answer answer = db.query(out.str());
+    page_reads = db.files.page_reads - before;
+    app_code = answer.app_code;
+    if (app_code != 0) return;
+    Unpacker in(answer.bytes);
+    in.next();
+    in.next();
+    in.skip();
+    rows = in.next().count;
+    for (uint32_t i = 0; i < rows + 2; ++i) in.skip();
+    cursor = in.rest();
+  }
+  int32_t app_code;
+  uint32_t rows = 0;
+  uint64_t page_reads;
+  std::string cursor;
+};
+
+TEST(Sql, ALargeResultCanBeginWithAShortPart) {  // kSmallRowsMax, kSmallBytesMax, kCheapStepsMax
+  const sql_rig::DroppedViews views;
+  Database db({}, {}, &views);
+  db.run({"create table t(a)",
+          "insert into t select printf('%0100d', i) from (with recursive n(i) as (select 1 union "
+          "all select i + 1 from n limit 20000) select i from n)"});
+  db.run({"create table other(a)"});
+  const std::string all = "select a from t";
+  Database cold(db.files.contents(), {}, &views);
+  EXPECT_LT(Page(cold, all).page_reads, 30u);  // of more than 500
+  EXPECT_EQ(Page(db, all + " limit 500").rows, 500u);
+  EXPECT_EQ(Page(db, "select 1 from t limit 2000").rows, 2'000u);
+  EXPECT_EQ(Page(db, "select 1 from t").rows, 10u);
+  EXPECT_EQ(Page(db, "select zeroblob(100000) from t").rows, 1u);
+  EXPECT_EQ(Page(db, all, "\xc0").rows, 20'000u) << "a client of 0.9";
+
+  // Without the view, the result continues if it would begin with the same rows now.
+  const Page first = Page(db, all), sorted = Page(db, all + " order by a desc");
+  EXPECT_EQ(first.rows, 10u);
+  EXPECT_EQ(Page(db, all, first.cursor).rows, 19'990u);
+  db.run({"delete from t where rowid = 11"});
+  EXPECT_EQ(Page(db, all, first.cursor).rows, 19'989u);
+  db.run({"delete from t where rowid = 10"});
+  EXPECT_EQ(Page(db, all, first.cursor).app_code, 3);
+  db.run({"delete from t"});
+  EXPECT_EQ(Page(db, all, first.cursor).app_code, 3);
+  // A costly statement runs only once, whichever instance gets the next query.
+  EXPECT_EQ(sorted.rows, 10u);
+  const Page rest(cold, all + " order by a desc", sorted.cursor);
+  EXPECT_EQ(rest.rows, 19'990u);
+  EXPECT_EQ(rest.page_reads, 0u);
+  EXPECT_EQ(Page(db, all + " order by a desc", sorted.cursor).app_code, 3) << "it was handed out";
+
+  cold.apply_version = 12;  // a member of 0.9 could not read the cursor
+  EXPECT_EQ(Page(cold, all).rows, 20'000u);
+}
+
 TEST(Sql, Version5LimitsStepsAndChangedRows) {  // kLimitsBeforeVersion6
   Database db;
   db.apply_version = 5;

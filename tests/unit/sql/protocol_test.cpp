@@ -29,6 +29,7 @@ struct Talk : testing::Test {
     write(out);
     return reply(out.take(), app_code);
   }
+  Turn forgotten() { return reply(Message().array(0).take(), kForgotten); }
   // Answers one new step of a transaction with one column and `rows` rows.
   Turn tried(int rows, int64_t changes = 0, int64_t last_id = 0) {
     Message out;
@@ -45,7 +46,7 @@ struct Talk : testing::Test {
 TEST_F(Talk, AReadOnlyStatementIsSentAsAQuery) {
   const Turn turn = run("select 1;");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_QUERY);
-  EXPECT_EQ(shown(turn.data), "['run',[['select 1',[]]],nil,5,7]");
+  EXPECT_EQ(shown(turn.data), "['run',[['select 1',[]]],[10,0],5,7]");
   const Turn end = reply(0, [](Message& out) {
     out.array(1).array(4).array(1).array(2).text("1").nil().array(1).array(1).number(1).number(0);
     out.number(0);
@@ -78,7 +79,8 @@ TEST_F(Talk, ALargeResultInATransactionIsAskedForInParts) {
   EXPECT_EQ(part("digest 1digest 2", false).count, 1u);
   EXPECT_EQ(protocol.more(result).code, RAFTCS_SQL_MISUSE);
   protocol.saw(result, 2, RAFTCS_SQL_SAW_END);
-  EXPECT_NE(run("delete from t").data.view().find("digest 2"), std::string::npos);
+  run("delete from t");
+  EXPECT_NE(forgotten().data.view().find("digest 2"), std::string::npos);
 }
 
 TEST_F(Talk, StepsOfAConnectionNeverShareASeed) {
@@ -106,7 +108,7 @@ TEST_F(Talk, AConnectionKeepsItsSettingsAndItsLastId) {
   EXPECT_EQ(shown(end.data), "[[],[],1,42]");
   EXPECT_EQ(shown(run("select LAST_insert_rowid()").data),
             "['run',[['pragma foreign_keys = off'],['PRAGMA last_insert_rowid = 42'],"
-            "['select LAST_insert_rowid()',[]]],nil,5,7]");
+            "['select LAST_insert_rowid()',[]]],[10,0],5,7]");
 }
 
 TEST_F(Talk, TheIdempotencyFingerprintIgnoresConnectionSettings) {
@@ -178,7 +180,7 @@ TEST_F(Talk, ALargeResultIsAskedForUntilItEnds) {
 
 TEST_F(Talk, ManyLargeResultsThatNobodyClosesAreForgotten) {  // more than kOpenMax
   std::vector<uint64_t> results;
-  for (int n = 0; n < 65; ++n) {
+  for (int n = 0; n < 1'025; ++n) {
     run("select * from big");
     results.push_back(reply(0, [](Message& out) {
                         out.array(1).array(5).array(0).array(0).number(0).number(0);
@@ -197,7 +199,8 @@ TEST_F(Talk, ATransactionSendsDigestsOfTheRowsThatWereRead) {
   EXPECT_EQ(shown(turn.data), "['try',[['select n from t',[],5,7,nil]],[<me>,0,1]]");
   turn = tried(3);
   protocol.saw(turn.result, 2, 0);
-  turn = run("insert into t values (1)");
+  run("insert into t values (1)");
+  turn = forgotten();
   EXPECT_EQ(shown(turn.data),
             "['try',[['select n from t',[],5,7,[2,false,<digest 1>]],"
             "['insert into t values (1)',[],5,8,nil]],[<me>,0,1,true]]");
@@ -247,11 +250,23 @@ TEST_F(Talk, AMemberThatKeepsTheStepsGetsTheNewOnesOnly) {
     EXPECT_TRUE(shown(again.data).starts_with("['try',[['" + large + "',[],5,"));
     EXPECT_NE(shown(again.data).find("nil]],[<me>,0,"), std::string::npos);
     tried(1);
-    // The threshold kKeptFrom has now doubled.
-    EXPECT_NE(shown(run("select 2").data).find("xxx"), std::string::npos);
+    EXPECT_EQ(shown(run("select 2").data).find("xxx"), std::string::npos);
     tried(1);
     run("rollback");
   }
+}
+
+TEST_F(Talk, EachMissInARowDoublesThePauseUntilTheNextContinuation) {
+  run("begin");
+  std::vector<int> continued;
+  for (int step = 0; step < 23; ++step) {
+    // Only a continuation has one step.
+    const bool has_all = !run("select 1").data.view().starts_with("\x93\xa3try\x91");
+    if (step > 0 && !has_all) continued.push_back(step);
+    if (step > 0 && !has_all && step != 16) forgotten();
+    tried(1);
+  }
+  EXPECT_EQ(continued, (std::vector{1, 2, 4, 8, 16, 17, 18, 20}));
 }
 
 TEST_F(Talk, ARefusedStatementStaysInTheTransaction) {
@@ -262,8 +277,9 @@ TEST_F(Talk, ARefusedStatementStaysInTheTransaction) {
   EXPECT_EQ(turn.text, "UNIQUE");
   EXPECT_EQ(turn.outcome, RAFTCS_OUTCOME_NOT_APPLIED);
   EXPECT_TRUE(protocol.in_transaction());
+  run("select 1");
   EXPECT_EQ(
-      shown(run("select 1").data),
+      shown(forgotten().data),
       "['try',[['insert into t values (1)',[],5,7,[2067]],['select 1',[],5,8,nil]],[<me>,0,1]]");
 }
 

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <exception>
 
+#include "rsm/concurrent_queries.hpp"
 #include "rsm/services.hpp"
 
 namespace raftcs::sim {
@@ -79,9 +80,21 @@ raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* batch, const raftcs_
   return status;
 }
 
+// The service is inline here, so its node would never use the instances for concurrent queries.
+rsm::Beside* readers_of(ProbedInstance& i) {
+  if ((real(i).flags & RAFTCS_SM_ON_DISK) == 0) return nullptr;
+  const auto* readers = static_cast<const std::shared_ptr<rsm::Beside>*>(
+      real(i).extension(i.sm, rsm::kBesideExtension));
+  return readers == nullptr ? nullptr : readers->get();
+}
+
 // A query may not change anything: compared where that costs little, and else now and then.
 raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
   ProbedInstance& i = probed(sm);
+  if (rsm::Beside* const readers = readers_of(i)) {  // their writes are private
+    InCall call(i, "query", i.last_index);
+    return readers->query(*q, *sink, {0, [] { return false; }}).code();
+  }
   PluginState before, after;
   const bool compare =
       (i.bytes < kBytesCheap || ++i.calls % 8 == 0) && state_of(i, true, &before);

@@ -64,6 +64,7 @@ Result<std::unique_ptr<PluginUnderTest>> PluginUnderTest::load(const PluginOptio
                   "command");
   RCS_TRY(p->find_type(plugin));
   if (!options.commands.empty()) RCS_TRY(read_samples(options.commands, &p->samples_));
+  if (!options.queries.empty()) RCS_TRY(read_samples(options.queries, &p->query_samples_));
   return p;
 }
 
@@ -98,6 +99,7 @@ std::string PluginUnderTest::arguments() const {
   std::string line = " --plugin " + options_.path;
   if (!options_.type.empty()) line += " --type " + options_.type;
   if (!options_.commands.empty()) line += " --commands " + options_.commands;
+  if (!options_.queries.empty()) line += " --queries " + options_.queries;
   for (const auto& [name, value] : options_.capabilities)
     line += " --capability " + name + "=" + value;
   return line;
@@ -110,16 +112,16 @@ const char* PluginUnderTest::source() const {
 }
 
 // A command of the file as it is, cut, or with a byte changed; or noise.
-std::string PluginUnderTest::sample(uint64_t random) const {
+std::string PluginUnderTest::sample(const std::vector<std::string>& samples, uint64_t random) {
   Prng r(random);
   std::string s;
   const uint64_t how = r.below(16);
-  if (samples_.empty() || how == 0) {
+  if (samples.empty() || how == 0) {
     s.resize(r.below(40));
     for (char& c : s) c = static_cast<char>(r.below(256));
     return s;
   }
-  s = samples_[r.below(samples_.size())];
+  s = samples[r.below(samples.size())];
   if (how == 1) s.resize(r.below(s.size() + 1));
   if (how == 2 && !s.empty()) s[r.below(s.size())] = static_cast<char>(r.below(256));
   return s;
@@ -141,12 +143,13 @@ Bytes PluginUnderTest::asked(Ask ask, uint32_t client, uint64_t number, uint64_t
 Bytes PluginUnderTest::command(uint32_t client, uint64_t number, uint64_t random) const {
   if (samples_.empty() && workload_ != nullptr)
     return asked(workload_->command, client, number, random);
-  const std::string s = sample(random);
+  const std::string s = sample(samples_, random);
   return Bytes::copy(s.data(), s.size());
 }
 
 std::optional<Bytes> PluginUnderTest::query(uint32_t client, uint64_t number,
                                             uint64_t random) const {
+  if (!query_samples_.empty()) return Bytes::copy(sample(query_samples_, random));
   if (workload_ == nullptr || workload_->query == nullptr) return std::nullopt;
   return asked(workload_->query, client, number, random);
 }

@@ -20,7 +20,7 @@
 namespace raftcs::sim {
 
 struct PluginOptions {
-  std::string path, type, commands;  // type: one of the plugin's, or empty
+  std::string path, type, commands, queries;  // type: one of the plugin's, or empty
   std::vector<std::pair<std::string, std::string>> capabilities;  // of the clients' sessions
 };
 
@@ -48,7 +48,7 @@ class PluginUnderTest {
  private:
   PluginUnderTest();
   Status find_type(const plugin::LoadedPlugin& loaded);
-  std::string sample(uint64_t random) const;
+  static std::string sample(const std::vector<std::string>& samples, uint64_t random);
   using Ask = size_t (*)(const raftcs_sim_ask_t*, void*, size_t);
   Bytes asked(Ask ask, uint32_t client, uint64_t number, uint64_t random) const;
 
@@ -56,7 +56,7 @@ class PluginUnderTest {
   PluginOptions options_;
   const raftcs_sm_type_t* type_ = nullptr;
   const raftcs_sim_workload_t* workload_ = nullptr;
-  std::vector<std::string> samples_;
+  std::vector<std::string> samples_, query_samples_;
 };
 
 // In which call into the plugin the process is, for a report of its crash.

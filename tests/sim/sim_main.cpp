@@ -378,6 +378,8 @@ bool Arguments::read(int argc, char** argv) {
       plugin.type = argv[++i];
     else if (is("--commands") && more)
       plugin.commands = argv[++i];
+    else if (is("--queries") && more)
+      plugin.queries = argv[++i];
     else if (is("--capability") && more && std::strchr(argv[i + 1], '=') != nullptr) {
       read_set(argv[++i], &plugin.capabilities);
     } else if (is("--set") && more && std::strchr(argv[i + 1], '=') != nullptr) {
@@ -421,6 +423,7 @@ Your own state machine
                        and most of what clients ask is for it
   --type ID            which of the plugin's types (the workload's, or the first)
   --commands FILE      real commands, one per line in hexadecimal; some are mutated
+  --queries FILE       real queries, in the same form
   --capability N=V     a capability of the clients' sessions; may be repeated
   Instead of a file the plugin may have a workload: see raftcs_sim.h. A plugin fails when two
   instances given the same log differ in replies, pushes, digest or snapshot; when an instance

@@ -161,10 +161,11 @@ foreach(wrong right check static address clock crash loop status query snapshot 
   rcs_hostile(bank_${wrong} SOURCE bank.c DEFINES ${define})
 endforeach()
 set(queue_sessions --capability queue.worker=* --capability queue.capacity=9)
+set(sql_queries --queries ${CMAKE_CURRENT_SOURCE_DIR}/sql_queries.hex)
 foreach(plugin ${reference_plugins})
   add_test(NAME sim_plugin_${plugin}
     COMMAND raftcs-sim --plugin $<TARGET_FILE:${plugin}> --seeds 20 ${${plugin}_sessions}
-            --commands ${CMAKE_CURRENT_SOURCE_DIR}/${plugin}_commands.hex)
+            --commands ${CMAKE_CURRENT_SOURCE_DIR}/${plugin}_commands.hex ${${plugin}_queries})
   set_tests_properties(sim_plugin_${plugin} PROPERTIES TIMEOUT 600 FAIL_REGULAR_EXPRESSION
     "note:;FAILED")
 endforeach()

@@ -3,6 +3,7 @@
 #
 #   scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
+#   scripts/bench.sh sql-ratios [--only CASE...]    SQL work against a similar baseline
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
 #   scripts/bench.sh caller DIR [--only MEASURE...]     one call at a time; see its --help
@@ -36,6 +37,11 @@ if [ "${1-}" = sql ]; then
   program=sql.py
   packages=(postgresql postgresql-contrib golang-go golang-github-canonical-go-dqlite-dev
             libdqlite-dev)
+elif [ "${1-}" = sql-ratios ]; then
+  shift
+  program=sql_ratios/run.py
+  targets=(sql)
+  packages=(python3)
 elif [ "${1-}" = tables ]; then
   shift
   program=tables.py

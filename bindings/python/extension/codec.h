@@ -27,11 +27,16 @@ typedef enum Shape {
   SHAPE_FLOAT,
   SHAPE_STR,
   SHAPE_BYTES,
+  SHAPE_ANY, /* as pack() writes it and parse() reads it */
   SHAPE_OPTIONAL,
   SHAPE_LIST,
+  SHAPE_MAP,
   SHAPE_TUPLE,
-  SHAPE_RECORD
+  SHAPE_RECORD,
+  SHAPE_ARGUMENT_RECORD /* one with an attribute that is not a field is unusual */
 } Shape;
+
+enum { ANY_DEPTH_MAX = 32 }; /* that of parse() */
 
 /* A Plan of _compiled_codec.py. The objects are borrowed from that tuple, and None becomes NULL. */
 typedef struct Plan {
@@ -41,10 +46,11 @@ typedef struct Plan {
   PyObject* name;
   const char* prefix;
   Py_ssize_t prefix_size;
-  PyObject* cls;
+  PyObject* cls; /* NULL for a record that is a dict */
   PyObject* convert;
   PyObject* plain_init;
-  newfunc plain_new; /* that of `cls`, if it has a `plain_init` */
+  newfunc plain_new; /* this and the next are those of `cls`, if it has a `plain_init` */
+  void* plain_setattr;
 } Plan;
 
 typedef struct Codec {
@@ -72,6 +78,7 @@ PyObject* codec_decode(PyObject* self, PyObject* raw);
 PyObject* codec_encode(PyObject* self, PyObject* value);
 
 extern PyObject* init_name;
+extern PyObject* dict_name;
 extern PyObject* no_arguments;
 extern PyTypeObject* codec_type;
 extern PyType_Spec batch_spec;

@@ -39,11 +39,19 @@ static inline const char* take_bytes(Input* in, uint64_t size) {
   return (const char*)in->at - size;
 }
 
+static inline bool is_str(unsigned code) {
+  return code >> 5 == 5 || (code >= 0xd9 && code <= 0xdb);
+}
+
+static ALWAYS_INLINE const char* take_str(unsigned code, Input* in, uint64_t* size) {
+  *size = code & 31;
+  if (!is_str(code) || (code >= 0xd9 && !take(in, 1U << (code - 0xd9), size))) return NULL;
+  return take_bytes(in, *size);
+}
+
 static ALWAYS_INLINE PyObject* decode_str(unsigned code, Input* in) {
-  uint64_t size = code & 31;
-  if (code >> 5 != 5 && (code < 0xd9 || code > 0xdb || !take(in, 1U << (code - 0xd9), &size)))
-    return NULL;
-  const char* text = take_bytes(in, size);
+  uint64_t size;
+  const char* text = take_str(code, in, &size);
   return text ? PyUnicode_DecodeUTF8(text, (Py_ssize_t)size, NULL) : NULL;
 }
 
@@ -70,8 +78,44 @@ static PyObject* decode_any_scalar(unsigned code, Input* in) {
   if (code == 0xc2 || code == 0xc3) return decode_bool(code);
   if (code == 0xcb) return decode_float(code, in);
   if (code >= 0xc4 && code <= 0xc6) return decode_bytes(code, in);
-  if (code >> 5 == 5 || (code >= 0xd9 && code <= 0xdb)) return decode_str(code, in);
-  return decode_int(code, in);
+  return is_str(code) ? decode_str(code, in) : decode_int(code, in);
+}
+
+static inline bool is_array(unsigned code) { return code >> 4 == 9 || code >> 1 == 0xdc >> 1; }
+static inline bool is_map(unsigned code) { return code >> 4 == 8 || code >> 1 == 0xde >> 1; }
+
+/* Requires: `code` begins an array or a map. */
+static inline bool take_count(unsigned code, Input* in, uint64_t* count) {
+  *count = code & 15;
+  return code < 0xdc || take(in, 2U << (code & 1), count);
+}
+
+/* Takes over the reference to `item`, which may be NULL. A failure clears the list. */
+static inline void append(PyObject** list, PyObject* item) {
+  if (!item || PyList_Append(*list, item) < 0) Py_CLEAR(*list);
+  Py_XDECREF(item);
+}
+
+/* A string stays bytes, and a map becomes a flat tuple. A false count allocates nothing. */
+static PyObject* decode_any(int depth, Input* in) {
+  if (!has(in, 1)) return NULL;
+  const unsigned code = *in->at++;
+  uint64_t size;
+  if (code == 0xc0) return Py_BuildValue("");
+  if (code == 0xcf) return take(in, 8, &size) ? PyLong_FromUnsignedLongLong(size) : NULL;
+  if (is_str(code)) {
+    const char* text = take_str(code, in, &size);
+    return text ? PyBytes_FromStringAndSize(text, (Py_ssize_t)size) : NULL;
+  }
+  if (!is_array(code) && !is_map(code)) return decode_any_scalar(code, in);
+  if (depth == 0 || !take_count(code, in, &size)) return NULL;
+  PyObject* list = PyList_New(0);
+  for (size *= is_map(code) ? 2 : 1; list && size > 0; --size)
+    append(&list, decode_any(depth - 1, in));
+  if (!list || is_array(code)) return list;
+  PyObject* pairs = PyList_AsTuple(list);
+  Py_DECREF(list);
+  return pairs;
 }
 
 /* Integers and strings are most of what is read, so they take no call. */
@@ -91,17 +135,27 @@ static inline bool take_prefix(const Plan* plan, Input* in) {
 }
 
 static PyObject* decode_list(unsigned code, const Plan* item, Input* in) {
-  uint64_t count = code & 15;
-  if (code >> 4 != 9 && ((code != 0xdc && code != 0xdd) || !take(in, 2U << (code & 1), &count)))
-    return NULL;
+  uint64_t count;
+  if (!is_array(code) || !take_count(code, in, &count)) return NULL;
   /* Constructors run meanwhile, so the list must never have empty places. */
   PyObject* list = PyList_New(0);
-  for (; list && count > 0; --count) {
-    PyObject* value = decode_part(item, in);
-    if (!value || PyList_Append(list, value) < 0) Py_CLEAR(list);
-    Py_XDECREF(value);
-  }
+  for (; list && count > 0; --count) append(&list, decode_part(item, in));
   return list;
+}
+
+static PyObject* decode_map(unsigned code, const Plan* parts, Input* in) {
+  uint64_t count;
+  if (!is_map(code) || !take_count(code, in, &count)) return NULL;
+  PyObject* dict = PyDict_New();
+  for (uint64_t left = count; dict && left > 0; --left) {
+    PyObject* key = decode_part(&parts[0], in);
+    PyObject* item = key ? decode_part(&parts[1], in) : NULL;
+    if (!item || PyDict_SetItem(dict, key, item) < 0) Py_CLEAR(dict);
+    Py_XDECREF(key);
+    Py_XDECREF(item);
+  }
+  if (dict && (uint64_t)PyDict_Size(dict) != count) Py_CLEAR(dict); /* it has a key twice */
+  return dict;
 }
 
 static PyObject* dict_of(const Plan* plan, PyObject* fields) {
@@ -119,8 +173,7 @@ static ALWAYS_INLINE PyObject* decode_field(const Plan* field, Input* in) {
 /* A program may replace a constructor at any time, as a mock does. */
 static inline bool has_plain_constructor(const Plan* plan) {
   if (!plan->plain_new || new_of(plan->cls) != plan->plain_new) return false;
-  void* set = PyType_GetSlot((PyTypeObject*)plan->cls, Py_tp_setattro);
-  if (__extension__(setattrofunc) set != PyObject_GenericSetAttr) return false;
+  if (PyType_GetSlot((PyTypeObject*)plan->cls, Py_tp_setattro) != plan->plain_setattr) return false;
   PyObject* init = PyObject_GetAttr(plan->cls, init_name);
   Py_XDECREF(init);
   return init == plan->plain_init;
@@ -176,6 +229,8 @@ static inline PyObject* decode_unconverted(const Plan* plan, Input* in) {
       return decode_str(*in->at++, in);
     case SHAPE_BYTES:
       return decode_bytes(*in->at++, in);
+    case SHAPE_ANY:
+      return decode_any(ANY_DEPTH_MAX, in);
     case SHAPE_OPTIONAL:
       if (*in->at != 0xc0) return decode_value(plan->parts, in);
       ++in->at;
@@ -183,8 +238,11 @@ static inline PyObject* decode_unconverted(const Plan* plan, Input* in) {
       return Py_None;
     case SHAPE_LIST:
       return decode_list(*in->at++, plan->parts, in);
+    case SHAPE_MAP:
+      return decode_map(*in->at++, plan->parts, in);
     case SHAPE_TUPLE:
     case SHAPE_RECORD:
+    case SHAPE_ARGUMENT_RECORD:
       return decode_fields(plan, in);
   }
   return NULL;

@@ -1,8 +1,10 @@
-/* encode.c: writes a row or a result as MessagePack, with each record by position. */
+/* encode.c: writes a value as MessagePack, in the shortest form, as a plan directs. */
 #include "codec.h"
 
 /* Every CPython has this function, but it is part of the stable ABI only since 3.10. */
 PyAPI_FUNC(const char*) PyUnicode_AsUTF8AndSize(PyObject* text, Py_ssize_t* size);
+
+enum { EMPTY_MAP = 0x80, EMPTY_ARRAY = 0x90 };
 
 typedef struct Output {
   uint8_t* begin;
@@ -54,10 +56,13 @@ static ALWAYS_INLINE bool put_unsigned(Output* out, unsigned code, uint64_t numb
   return number <= UINT32_MAX && put(out, code + 2, 4, number);
 }
 
-static bool put_array_head(Output* out, uint64_t count) {
-  if (count < 16) return put(out, 0x90 + count, 0, 0);
-  if (count <= UINT16_MAX) return put(out, 0xdc, 2, count);
-  return count <= UINT32_MAX && put(out, 0xdd, 4, count);
+/* `code` is that of an empty array or map. */
+static bool put_count(Output* out, unsigned code, Py_ssize_t size) {
+  const uint64_t count = (uint64_t)size;
+  const unsigned wide = code == EMPTY_ARRAY ? 0xdc : 0xde;
+  if (count < 16) return put(out, code + count, 0, 0);
+  if (count <= UINT16_MAX) return put(out, wide, 2, count);
+  return count <= UINT32_MAX && put(out, wide + 1, 4, count);
 }
 
 static ALWAYS_INLINE bool encode_int(PyObject* value, Output* out) {
@@ -102,36 +107,109 @@ static bool encode_in_python(PyObject* encoder, PyObject* value, Output* out) {
   return is_done;
 }
 
-static bool encode_value(const Plan* plan, PyObject* value, Output* out);
-
-/* Integers and strings are most of what is written, so they take no call. */
-static ALWAYS_INLINE bool encode_part(const Plan* plan, PyObject* value, Output* out) {
-  if (plan->shape == SHAPE_INT) return PyLong_CheckExact(value) && encode_int(value, out);
-  if (plan->shape != SHAPE_STR) return encode_value(plan, value, out);
-  return PyUnicode_CheckExact(value) && encode_str(value, out);
+/* Runs no Python code, so the containers cannot change meanwhile. */
+static bool encode_any(PyObject* value, int depth, Output* out) {
+  if (PyLong_CheckExact(value)) return encode_int(value, out);
+  if (PyUnicode_CheckExact(value)) return encode_str(value, out);
+  if (PyBytes_CheckExact(value)) return encode_bytes(value, out);
+  if (PyFloat_CheckExact(value)) return encode_float(value, out);
+  if (PyBool_Check(value)) return put(out, value == Py_True ? 0xc3 : 0xc2, 0, 0);
+  if (value == Py_None) return put(out, 0xc0, 0, 0);
+  if (depth == 0) return false;
+  if (PyDict_CheckExact(value)) {
+    bool is_done = put_count(out, EMPTY_MAP, PyDict_Size(value));
+    PyObject *key, *item;
+    for (Py_ssize_t at = 0; is_done && PyDict_Next(value, &at, &key, &item);)
+      is_done = encode_any(key, depth - 1, out) && encode_any(item, depth - 1, out);
+    return is_done;
+  }
+  const bool is_list = PyList_CheckExact(value);
+  if (!is_list && !PyTuple_CheckExact(value)) return false;
+  bool is_done = put_count(out, EMPTY_ARRAY, Py_SIZE(value));
+  for (Py_ssize_t i = 0; is_done && i < Py_SIZE(value); ++i)
+    is_done = encode_any((is_list ? PyList_GetItem : PyTuple_GetItem)(value, i), depth - 1, out);
+  return is_done;
 }
 
-/* Python code may run for an item, and change the list. */
-static bool encode_list(const Plan* plan, PyObject* list, Output* out) {
-  const Py_ssize_t count = PyList_Size(list);
-  bool is_done = put_array_head(out, (uint64_t)count);
+static bool encode_value(const Plan* plan, PyObject* value, Output* out);
+
+/* Integers and strings are most of what is written, so they take no call. Python code may run for
+ * any other part, and remove it from its container. */
+static ALWAYS_INLINE bool encode_part(const Plan* plan, PyObject* value, Output* out) {
+  if (plan->shape == SHAPE_INT) return PyLong_CheckExact(value) && encode_int(value, out);
+  if (plan->shape == SHAPE_STR) return PyUnicode_CheckExact(value) && encode_str(value, out);
+  Py_INCREF(value);
+  const bool is_done = encode_value(plan, value, out);
+  Py_DECREF(value);
+  return is_done;
+}
+
+static bool encode_list(const Plan* plan, PyObject* items, Output* out) {
+  const bool is_list = PyList_CheckExact(items);
+  if (!is_list && !PyTuple_CheckExact(items)) return false;
+  const Py_ssize_t count = Py_SIZE(items);
+  bool is_done = put_count(out, EMPTY_ARRAY, count);
   for (Py_ssize_t i = 0; is_done && i < count; ++i) {
-    PyObject* item = PyList_GetItem(list, i);
-    Py_XINCREF(item);
-    is_done = item && encode_part(plan->parts, item, out);
-    Py_XDECREF(item);
+    PyObject* item = is_list ? PyList_GetItem(items, i) : PyTuple_GetItem(items, i);
+    is_done = encode_part(plan->parts, item, out) && Py_SIZE(items) == count;
   }
-  return is_done && PyList_Size(list) == count;
+  return is_done;
+}
+
+/* Keys that need a conversion might merge, so they are unusual. Only an item can run Python code.
+ */
+static bool encode_map(const Plan* plan, PyObject* dict, Output* out) {
+  const Py_ssize_t count = PyDict_Size(dict);
+  bool is_done = plan->parts[0].shape != SHAPE_OTHER && put_count(out, EMPTY_MAP, count);
+  PyObject *key, *item;
+  Py_ssize_t at = 0, left = count;
+  for (; is_done && PyDict_Next(dict, &at, &key, &item); --left)
+    is_done = left > 0 && encode_part(&plan->parts[0], key, out) &&
+              encode_part(&plan->parts[1], item, out) && PyDict_Size(dict) == count;
+  return is_done && left == 0;
+}
+
+/* The first field's prefix includes the head of the array or map. */
+static ALWAYS_INLINE bool encode_field(const Plan* field, PyObject* value, Output* out) {
+  return (!field->prefix_size || put_bytes(out, field->prefix, (size_t)field->prefix_size)) &&
+         encode_part(field, value, out);
+}
+
+static bool encode_tuple(const Plan* plan, PyObject* tuple, Output* out) {
+  bool is_done = Py_SIZE(tuple) == plan->count;
+  for (Py_ssize_t i = 0; is_done && i < plan->count; ++i)
+    is_done = encode_field(&plan->parts[i], PyTuple_GetItem(tuple, i), out);
+  return is_done;
+}
+
+static bool encode_dict_record(const Plan* plan, PyObject* dict, Output* out) {
+  bool is_done = PyDict_Size(dict) == plan->count;
+  for (const Plan *part = plan->parts, *end = part + plan->count; is_done && part < end; ++part) {
+    PyObject* field = PyDict_GetItemWithError(dict, part->name);
+    is_done = field && encode_field(part, field, out);
+  }
+  return is_done;
 }
 
 static bool encode_record(const Plan* plan, PyObject* record, Output* out) {
-  bool is_done = put_array_head(out, (uint64_t)plan->count);
+  bool is_done = (PyObject*)Py_TYPE(record) == plan->cls;
   for (const Plan *part = plan->parts, *end = part + plan->count; is_done && part < end; ++part) {
     PyObject* field = PyObject_GetAttr(record, part->name);
-    is_done = field && encode_part(part, field, out);
+    is_done = field && encode_field(part, field, out);
     Py_XDECREF(field);
   }
   return is_done;
+}
+
+/* A constructor sets the fields in their order, and their names are interned. */
+static bool has_only_fields(const Plan* plan, PyObject* record) {
+  PyObject *dict = PyObject_GetAttr(record, dict_name), *key;
+  const Plan *part = plan->parts, *end = part + plan->count;
+  bool is_usual = dict && PyDict_CheckExact(dict);
+  for (Py_ssize_t at = 0; is_usual && PyDict_Next(dict, &at, &key, NULL); is_usual = part < end)
+    while (part < end && part->name != key) ++part;
+  Py_XDECREF(dict);
+  return is_usual;
 }
 
 static bool encode_value(const Plan* plan, PyObject* value, Output* out) {
@@ -140,18 +218,26 @@ static bool encode_value(const Plan* plan, PyObject* value, Output* out) {
     case SHAPE_STR:
       return encode_part(plan, value, out);
     case SHAPE_BOOL:
-      return PyBool_Check(value) && put(out, value == Py_True ? 0xc3 : 0xc2, 0, 0);
+      return PyBool_Check(value) && encode_any(value, 0, out);
     case SHAPE_FLOAT:
       return PyFloat_CheckExact(value) && encode_float(value, out);
     case SHAPE_BYTES:
       return PyBytes_CheckExact(value) && encode_bytes(value, out);
+    case SHAPE_ANY:
+      return encode_any(value, ANY_DEPTH_MAX, out);
     case SHAPE_OPTIONAL:
       return value == Py_None ? put(out, 0xc0, 0, 0) : encode_value(plan->parts, value, out);
     case SHAPE_LIST:
-      return PyList_CheckExact(value) && encode_list(plan, value, out);
-    case SHAPE_RECORD:
-      return (PyObject*)Py_TYPE(value) == plan->cls && encode_record(plan, value, out);
+      return encode_list(plan, value, out);
+    case SHAPE_MAP:
+      return PyDict_CheckExact(value) && encode_map(plan, value, out);
     case SHAPE_TUPLE:
+      return PyTuple_CheckExact(value) && encode_tuple(plan, value, out);
+    case SHAPE_RECORD:
+      if (!plan->cls) return PyDict_CheckExact(value) && encode_dict_record(plan, value, out);
+      return encode_record(plan, value, out);
+    case SHAPE_ARGUMENT_RECORD:
+      return encode_record(plan, value, out) && has_only_fields(plan, value);
     case SHAPE_OTHER:
       break;
   }

@@ -2,9 +2,10 @@
 #include "codec.h"
 
 /* Raise this and INTERFACE in _extension.py together, so that an outdated build is not used. */
-enum { INTERFACE = 2 };
+enum { INTERFACE = 3 };
 
 PyObject* init_name;
+PyObject* dict_name;
 PyObject* no_arguments;
 PyTypeObject* codec_type;
 
@@ -64,8 +65,9 @@ static bool read_plan(PyObject* source, Plan* plan) {
                         &plan->convert, &plan->plain_init, &plan->name, &prefix))
     return false;
   const Py_ssize_t count = PyTuple_Size(parts);
-  if (shape < SHAPE_OTHER || shape > SHAPE_RECORD) return refuse_plan();
-  if (shape >= SHAPE_TUPLE ? count == 0 : count != (shape >= SHAPE_OPTIONAL)) return refuse_plan();
+  if (shape < SHAPE_OTHER || shape > SHAPE_ARGUMENT_RECORD) return refuse_plan();
+  const Py_ssize_t parts_min = (shape >= SHAPE_OPTIONAL) + (shape == SHAPE_MAP);
+  if (count < parts_min || (count > parts_min && shape < SHAPE_TUPLE)) return refuse_plan();
   plan->shape = (Shape)shape;
   plan->prefix = PyBytes_AsString(prefix);
   plan->prefix_size = PyBytes_Size(prefix);
@@ -74,6 +76,7 @@ static bool read_plan(PyObject* source, Plan* plan) {
   if (plan->plain_init != Py_None) {
     if (!plan->cls || !PyType_Check(plan->cls)) return refuse_plan();
     plan->plain_new = new_of(plan->cls);
+    plan->plain_setattr = PyType_GetSlot((PyTypeObject*)plan->cls, Py_tp_setattro);
     if (!plan->plain_new) return refuse_plan();
   }
   if (count == 0) return true;
@@ -142,6 +145,7 @@ static bool add_type(PyObject* module, const char* name, PyObject* type) {
 
 static int fill_module(PyObject* module) {
   if (!init_name && !(init_name = PyUnicode_InternFromString("__init__"))) return -1;
+  if (!dict_name && !(dict_name = PyUnicode_InternFromString("__dict__"))) return -1;
   if (!no_arguments && !(no_arguments = PyTuple_New(0))) return -1;
   if (!codec_type && !(codec_type = (PyTypeObject*)PyType_FromSpec(&codec_spec))) return -1;
   Py_INCREF((PyObject*)codec_type);

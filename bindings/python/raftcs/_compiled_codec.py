@@ -1,30 +1,34 @@
-"""Makes the plans by which the C extension converts keys, rows and results.
+"""Gives each type its encoder and decoder: the C extension's, or else the plain codec.
 
-A type with a constructor of its own gets no plan, so a fallback never runs such code twice."""
+The plain codec is pack() and parse() with the type's own `write` and `read`. The extension follows
+a plan, and leaves unusual values and every error to the plain codec, so replicas agree whether or
+not they have it. Code of the user's own gets no plan, so a fallback never runs it twice."""
 from __future__ import annotations
 
+import dataclasses
+import inspect
 import sys
 import typing
 from types import FunctionType
-from typing import Any, NamedTuple, Optional, Tuple
+from typing import Any, Callable, NamedTuple, Optional, Sequence, Tuple, Union
 
 from . import _extension
 from ._layout import Layout, Unsupported, declared_layout
-from ._page_decoder import map_head
-from ._table_codec import (arguments_of, generate, has_attributes, loader_of, takes_positions,
-                           value_encoder_of)
-from ._table_records import Record
+from ._table_codec import loader_of, takes_positions
+from ._table_records import Record, is_pydantic, slots_of
 from ._table_values import Convert, TableValue
-from ._typed_codec import Decoder, Encoder
-from ._typed_values import parse
-from .msgpack import pack
+from ._typed_values import DEPTH_MAX, ValueType, parse
+from .msgpack import _length, pack
 
 if typing.TYPE_CHECKING:
     from ._rows import Codec
 
+Encoder = Callable[[Any], bytes]
+Decoder = Callable[[bytes], Any]
 _SCALARS = ("bool", "int", "float", "str", "bytes")
-_SHAPES = ("", *_SCALARS, "optional", "list", "tuple", "record")  # as in extension/codec.h
-_DEPTH_MAX = 16  # below the limit of the general decoder
+_SHAPES = ("", *_SCALARS, "any", "optional", "list", "map", "tuple", "record",
+           "argument record")  # as in extension/codec.h
+_DEPTH_MAX = 16  # below the limit of parse()
 
 
 class Plan(NamedTuple):
@@ -34,16 +38,65 @@ class Plan(NamedTuple):
     convert: Optional[Convert] = None  # applied after decoding, or the encoder of the shape ""
     plain_init: Any = None  # see _plain_init()
     name: str = ""  # as a field
-    prefix: bytes = b""  # what precedes the value of a field in the input
+    prefix: bytes = b""  # what precedes the value of a field
+
+
+def _plan(shape: str, parts: Sequence[Plan] = (), **others: Any) -> Plan:
+    return Plan(_SHAPES.index(shape), tuple(parts), **others)
+
+
+def _fields(parts: Sequence[Plan], names: Sequence[str], by_name: bool) -> Sequence[Plan]:
+    """The parts of a record, or of a tuple if there are no names."""
+    count = len(parts)
+    names = names or [f"_{i}" for i in range(count)]
+    if not parts or not all(isinstance(name, str) for name in names):
+        raise Unsupported
+    prefixes = [pack(name) if by_name else b"" for name in names]
+    head = (_length(count, 0x80, 15, (None, 0xDE, 0xDF)) if by_name
+            else pack([None] * count)[:-count])
+    prefixes[0] = head + prefixes[0]
+    return [part._replace(name=sys.intern(str(name)), prefix=prefix)
+            for part, name, prefix in zip(parts, names, prefixes)]
+
+
+def _codec(plan_of: Callable[[], Plan], fallback: Convert) -> Optional[Codec]:
+    if _extension.compiled is None:
+        return None
+    try:
+        codec: Codec = _extension.compiled.Codec(plan_of(), fallback)
+    except Unsupported:
+        return None
+    return codec
+
+
+def _encoder(plan_of: Callable[[], Plan], plain: Encoder) -> Encoder:
+    codec = _codec(plan_of, plain)
+    return codec.encode if codec else plain
+
+
+def _decoder(plan_of: Callable[[], Plan], plain: Decoder) -> Decoder:
+    codec = _codec(plan_of, plain)
+    return codec.decode if codec else plain
+
+
+def untyped_encoder(fallback: Encoder = pack) -> Encoder:
+    """As pack(), for a value that consists only of built-in classes."""
+    return _encoder(lambda: _plan("any"), fallback)
+
+
+def untyped_decoder() -> Decoder:
+    """As parse()."""
+    return _decoder(lambda: _plan("any"), parse)
+
+
+fast_pack, fast_parse = untyped_encoder(), untyped_decoder()
 
 
 def _constructor(record: Record) -> Any:
     """It takes the fields by position."""
     if takes_positions(record):
         return record.cls
-    values = [f"v{i}" for i in range(len(record.names))]
-    return generate(", ".join(values), [f"return cls{arguments_of(record, values)}"],
-                    {"cls": record.cls})
+    return lambda *values: record.cls(**dict(zip(record.names, values)))
 
 
 def _plain_init(record: Record) -> Any:
@@ -53,11 +106,12 @@ def _plain_init(record: Record) -> Any:
     if (type(cls) is not type or new is not object.__new__ or hasattr(cls, "__del__")
             or type(init) is not FunctionType or not takes_positions(record)):
         return None
-    code = init.__code__
-    receiver = code.co_varnames[0]
-    plain = generate(", ".join([receiver, *record.names]),
-                     [f"{receiver}.{name} = {name}" for name in record.names], {}).__code__
-    is_same = all(getattr(code, each) == getattr(plain, each) for each in
+    is_frozen = record.cls.__dataclass_params__.frozen
+    if not is_frozen and record.cls.__setattr__ is not object.__setattr__:
+        return None
+    plain: Any = dataclasses.make_dataclass("Plain", record.names, repr=False, eq=False,
+                                            frozen=is_frozen)
+    is_same = all(getattr(init.__code__, each) == getattr(plain.__init__.__code__, each) for each in
                   ("co_code", "co_consts", "co_names", "co_varnames", "co_argcount"))
     return init if is_same else None
 
@@ -65,69 +119,123 @@ def _plain_init(record: Record) -> Any:
 def _decoding_plan(layout: Layout, by_name: bool, depth: int = 0) -> Plan:
     if layout.shape not in _SHAPES or depth > _DEPTH_MAX:
         raise Unsupported
-    parts = [_decoding_plan(part, by_name, depth + 1) for part in layout.parts]
+    parts: Sequence[Plan] = [_decoding_plan(part, by_name, depth + 1) for part in layout.parts]
     if layout.shape in ("tuple", "record"):
-        count = len(parts)
-        names = layout.names or [f"_{i}" for i in range(count)]
-        if not parts or not all(isinstance(name, str) for name in names):
-            raise Unsupported
-        prefixes = [pack(name) if by_name else b"" for name in names]
-        head = map_head(count) if by_name else pack([None] * count)[:-count]
-        prefixes[0] = head + prefixes[0]
-        parts = [part._replace(name=sys.intern(str(name)), prefix=prefix)
-                 for part, name, prefix in zip(parts, names, prefixes)]
+        parts = _fields(parts, layout.names, by_name)
     record = layout.record
-    return Plan(_SHAPES.index(layout.shape), tuple(parts), record and _constructor(record),
-                layout.convert, record and _plain_init(record))
+    return _plan(layout.shape, parts, cls=record and _constructor(record), convert=layout.convert,
+                 plain_init=record and _plain_init(record))
 
 
-def _codec(plan: Plan, fallback: Convert) -> Codec:
-    codec: Codec = _extension.compiled.Codec(plan, fallback)
-    return codec
+def result_decoder_of(layout_of: Callable[[], Layout], plain: Decoder) -> Decoder:
+    """As `plain`, for a client, which gets records by name."""
+    return _decoder(lambda: _decoding_plan(layout_of(), by_name=True), plain)
 
 
-def result_decoder_of(layout: Layout, fallback: Decoder) -> Optional[Decoder]:
-    """For a client, which gets records by name."""
-    if _extension.compiled is None:
-        return None
-    try:
-        return _codec(_decoding_plan(layout, by_name=True), fallback).decode
-    except Unsupported:
-        return None
+def arguments_decoder_of(kinds: Sequence[TableValue]) -> Decoder:
+    """For the array of arguments that the library has checked."""
+    def plan() -> Plan:
+        parts = [_decoding_plan(declared_layout(kind), by_name=True) for kind in kinds]
+        return _plan("tuple", _fields(parts, (), by_name=False))
+
+    def plain(raw: bytes) -> Any:
+        return [kind.read(value) for kind, value in zip(kinds, parse_array(raw))]
+
+    # Each argument may be nested as deeply as a value on its own.
+    parse_array = _decoder(lambda: _plan("any"), lambda raw: parse(raw, DEPTH_MAX + 1))
+    return _decoder(plan, plain)
 
 
-def _has_json(kind: TableValue) -> bool:
-    return kind.text == "json" or any(map(_has_json, kind.parts))
+def _needs_pickle(kind: TableValue) -> bool:
+    return kind.text == "json" or kind.shape == "map" or any(map(_needs_pickle, kind.parts))
 
 
 def stored_decoder_of(kind: TableValue) -> Optional[Codec]:
     """For a key or a row that the library gives out by position, without a pickle."""
-    if _extension.compiled is None or _has_json(kind):
-        return None
-    try:
-        plan = _decoding_plan(declared_layout(kind), by_name=False)
-    except Unsupported:
+    if _needs_pickle(kind):
         return None
     load = loader_of(kind)
     # Without maps, parsing gives the same values as the pickle would.
-    return _codec(plan, lambda raw: load(parse(raw, decode=True)))
+    return _codec(lambda: _decoding_plan(declared_layout(kind), by_name=False),
+                  lambda raw: load(parse(raw, decode=True)))
 
 
-def _encoding_plan(kind: TableValue) -> Plan:
-    if kind.is_basic and kind.text in _SCALARS:
-        return Plan(_SHAPES.index(kind.text))
-    if kind.shape in ("optional", "list"):
-        return Plan(_SHAPES.index(kind.shape), (_encoding_plan(kind.parts[0]),))
-    if kind.record is None or not (kind.parts and has_attributes(kind)):
-        return Plan(_SHAPES.index(""), convert=value_encoder_of(kind))
-    fields = (_encoding_plan(part)._replace(name=sys.intern(str(name)))
-              for name, part in zip(kind.record.names, kind.parts))
-    return Plan(_SHAPES.index("record"), tuple(fields), kind.record.cls)
+def _plain_encoder(write: Convert) -> Encoder:
+    encode = untyped_encoder()
+    return lambda value: encode(write(value))
 
 
-def compiled_encoder_of(kind: TableValue, general: Encoder) -> Encoder:
-    """For a row or a result. The library makes the same bytes of its output and of `general`'s."""
-    if _extension.compiled is None or kind.has_code:
-        return general
-    plan = _encoding_plan(kind)
-    return _codec(plan, general).encode if plan.parts else general
+def _with_plain_attributes(cls: Any, names: Sequence[str]) -> Any:
+    """The class, if reading a field runs none of its code."""
+    members = [inspect.getattr_static(cls, name, None) for name in names]
+    if (any(hasattr(each, "__get__") and type(each).__name__ not in
+            ("member_descriptor", "_tuplegetter") for each in members)
+            or cls.__getattribute__ not in (object.__getattribute__, tuple.__getattribute__)
+            or (hasattr(cls, "__getattr__") and not is_pydantic(cls))):
+        raise Unsupported
+    return cls
+
+
+def _is_scalar(kind: TableValue) -> bool:
+    return kind.is_basic and kind.text in _SCALARS
+
+
+def _has_record(kind: TableValue) -> bool:
+    return kind.record is not None or any(map(_has_record, kind.parts))
+
+
+def _table_plan(kind: TableValue, is_argument: bool) -> Plan:
+    """A client sends records by name, and warns of attributes that are not fields."""
+    record = kind.record
+    if _is_scalar(kind):
+        return _plan(kind.text)
+    if kind.has_code and is_argument:  # `write` checks what the service would build
+        raise Unsupported
+    if kind.shape in ("", "set") or (kind.shape == "map" and not _is_scalar(kind.parts[0])):
+        if kind.has_code or (is_argument and _has_record(kind)):  # it must not run or warn twice
+            raise Unsupported
+        return _plan("", convert=_plain_encoder(kind.write))
+    parts: Sequence[Plan] = [_table_plan(part, is_argument) for part in kind.parts]
+    if kind.shape in ("tuple", "record"):
+        parts = _fields(parts, record.names if record else (), by_name=is_argument)
+    if record is None or issubclass(record.cls, dict):
+        return _plan(kind.shape, parts)
+    cls = _with_plain_attributes(record.cls, record.names)
+    if is_argument and not set(slots_of(cls)) <= set(record.names):
+        raise Unsupported
+    return _plan("argument record" if is_argument and cls.__dictoffset__ else "record", parts,
+                 cls=cls)
+
+
+def _deterministic_plan(kind: ValueType) -> Plan:
+    name, *details = [kind.text] if isinstance(kind.description, str) else kind.description
+    if name not in _SHAPES:
+        raise Unsupported
+    parts = list(map(_deterministic_plan, kind.parts))
+    if name != "record":
+        return _plan(name, parts)
+    names = [each["name"] for each in details[0]]
+    return _plan(name, _fields(parts, names, by_name=True),
+                 cls=_with_plain_attributes(kind.cls, names))
+
+
+def encoder_of(kind: Union[ValueType, TableValue]) -> Encoder:
+    """Does pack(kind.write(value)), for an argument or the result of a deterministic service."""
+    return _encoder(lambda: _table_plan(kind, is_argument=True) if isinstance(kind, TableValue)
+                    else _deterministic_plan(kind), _plain_encoder(kind.write))
+
+
+def row_encoder_of(kind: TableValue) -> Encoder:
+    """For a row or a table service's result. It may write records by position, of which the
+    library makes the same bytes."""
+    return _encoder(lambda: _table_plan(kind, is_argument=False), _plain_encoder(kind.write))
+
+
+def key_encoder_of(kind: TableValue) -> Encoder:
+    """Does pack(kind.write(key)), which writes a tuple or a NamedTuple as an array."""
+    def plan() -> Plan:
+        if not all(map(_is_scalar, kind.parts or [kind])):
+            raise Unsupported
+        return _table_plan(kind._replace(shape="tuple", record=None) if kind.parts else kind, False)
+
+    return _encoder(plan, _plain_encoder(kind.write))

@@ -11,7 +11,7 @@ from typing import Any, Tuple
 from ._callback import is_interrupt
 from ._library import api
 
-INTERFACE = 2  # as in extension/module.c
+INTERFACE = 3  # as in extension/module.c
 _MODULE = "raftcs._rows"
 _FILE = "_rows.abi3.so.0"  # setup.py says why it does not end in ".so"
 

@@ -6,11 +6,11 @@ from ctypes import byref, sizeof
 from pickle import loads
 from typing import Any, Generic, Iterator, List, Optional, Tuple
 
+from ._compiled_codec import fast_pack
 from ._direct import MEMORY, word
 from ._index_fields import IndexField, find_field
 from ._table import K, Table, V, check, values_and_origin
 from ._table_ffi import FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, Range, RowBatch
-from ._typed_codec import pack_written
 from ._typed_values import checked_name
 
 
@@ -53,7 +53,7 @@ class Index(Generic[K, V]):
         try:
             if len(values) > len(fields) + 1 or (is_exact and len(values) != len(fields)):
                 raise ValueError("wrong number of fields")
-            return pack_written(list(map(IndexField.write, (*fields, self._row_key), values)))
+            return fast_pack(list(map(IndexField.write, (*fields, self._row_key), values)))
         except ValueError as error:
             wanted = ", ".join(f"{each.name}: {each.kind.text}" for each in fields)
             raise TypeError(f"a value of index '{self._name}' must have the fields ({wanted}), "
@@ -92,7 +92,7 @@ class Index(Generic[K, V]):
             return None
         start, size, origin = values_and_origin(batch)
         key, row = loads(MEMORY[start:start + size])
-        return table._load_key(key), table._read(table._pack_key(key), table._load_row, row, origin)
+        return table._load_key(key), table._read(fast_pack(key), table._load_row, row, origin)
 
     def __repr__(self) -> str:
         return f"<raftcs.Index {self._name}: {', '.join(each.name for each in self._fields)}>"

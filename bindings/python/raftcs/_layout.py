@@ -21,11 +21,11 @@ class Layout(NamedTuple):
 
 
 class Unsupported(Exception):
-    """Only the general decoder can read this type."""
+    """Only the plain codec can convert this type."""
 
 
 def declared_layout(kind: TableValue) -> Layout:
-    if kind.has_code:  # a constructor must not run again in the general decoder
+    if kind.has_code:  # a constructor must not run again in the plain codec
         raise Unsupported
     parts, record = list(map(declared_layout, kind.parts)), kind.record
     if record is not None:

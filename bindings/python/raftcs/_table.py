@@ -14,11 +14,10 @@ from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Op
                     Set, Tuple, Type, TypeVar, Union, ValuesView, overload)
 
 from . import _extension, _ffi
-from ._compiled_codec import compiled_encoder_of, stored_decoder_of
+from ._compiled_codec import fast_pack, key_encoder_of, row_encoder_of, stored_decoder_of
 from ._direct import MEMORY, WORDS, word
 from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
-from ._table_codec import (key_encoders_of, loader_of, needs_pickle, plain_class_of, unpack_batch,
-                           value_encoder_of)
+from ._table_codec import loader_of, plain_class_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
 from ._table_values import Role, table_key, table_value
@@ -149,13 +148,11 @@ class Table(MutableMapping[K, V]):
         self._undone: Set[str] = set()
         self._examined: Set[str] = set()  # each of those fields is examined once
         self._row = table_value(row, Role.ROW, self._undone)
-        self._key_encoder, self._pack_key = key_encoders_of(self._key)
-        self._row_encoder = compiled_encoder_of(self._row, value_encoder_of(self._row))
+        self._key_encoder, self._row_encoder = key_encoder_of(self._key), row_encoder_of(self._row)
         # Each is None unless the C extension can decode that type.
         self._key_codec, self._row_codec = map(stored_decoder_of, (self._key, self._row))
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
         self._plain_class = plain_class_of(self._row)
-        self._scan_flags = FETCH_KEYS | FETCH_PICKLE * needs_pickle(self._row)
         self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
         self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
         # Then comparing with a snapshot is cheaper than encoding a new row a second time.
@@ -330,16 +327,14 @@ class Table(MutableMapping[K, V]):
         load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
         batch = batch or RowBatch(sizeof(RowBatch), 0, _FIRST_BATCH_ROWS)
-        batch.flags = self._scan_flags | FETCH_ROWS * with_rows
+        batch.flags = FETCH_KEYS | FETCH_PICKLE | FETCH_ROWS * with_rows
         while True:
             txn = call.txn()
             if not check(call.functions.fetch(txn, index or number, byref(wanted), after or None,
                                               word(len(after)), byref(batch))):
                 return
             start, size, origin = values_and_origin(batch)
-            raw = MEMORY[start:start + size]
-            values = iter(loads(raw) if self._scan_flags & FETCH_PICKLE
-                          else unpack_batch(raw, batch.count * (1 + with_rows)))
+            values = iter(loads(MEMORY[start:start + size]))
             version = versions.setdefault(number, object())
             is_watched = origin or (self._is_tracked and call.tracked is not None)
             rows, is_built = values if with_rows else repeat(None), not with_rows
@@ -347,7 +342,7 @@ class Table(MutableMapping[K, V]):
                 rows, is_built = starmap(self._plain_class, values), True
             for key, row in zip(values, rows):  # keys and rows alternate in `values`
                 if not is_built:
-                    row = (self._read(self._pack_key(key), load_row, row, origin) if is_watched
+                    row = (self._read(fast_pack(key), load_row, row, origin) if is_watched
                            else load_row(row))
                     origin = origin and origin + 1
                 yield key if is_basic else load_key(key), row
@@ -358,7 +353,7 @@ class Table(MutableMapping[K, V]):
                 if batch.has_ended:
                     return
                 batch.rows_max = _next_batch_rows(batch.rows_max)
-            after = self._pack_key(key)
+            after = fast_pack(key)
 
     def _has_compiled_scans(self) -> bool:
         """A command's scan tracks each row for writing it back, which only _walk() does."""

@@ -11,10 +11,10 @@ from operator import is_
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
 from ._table_attributes import constructor_attributes
+from ._compiled_codec import fast_pack, fast_parse
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
-from ._typed_codec import pack_written, parse_trusted
 
 # By the id() of a record: that record, and its attributes as they were when it was read.
 Derived = Dict[int, Tuple[Any, Dict[str, Any]]]
@@ -122,7 +122,7 @@ def _is_unchanged(_row: Any, snapshot: List[Any]) -> bool:
 
 
 def read_back(kind: TableValue, value: Any) -> Any:
-    return kind.read(parse_trusted(pack_written(kind.write(value))))
+    return kind.read(fast_parse(fast_pack(kind.write(value))))
 
 
 def _is_close(a: Any, b: Any) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 import datetime
 import functools
 import inspect
-import struct
 import traceback
 from ctypes import POINTER, addressof, c_char_p, cast, sizeof
 from pathlib import Path
@@ -14,26 +13,23 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 from . import _ffi, _table_ffi
 from ._breakpoint import breakpoint_advice
 from ._callback import Callback, is_interrupt
-from ._compiled_codec import compiled_encoder_of
+from ._compiled_codec import arguments_decoder_of, encoder_of, row_encoder_of
 from ._direct import MEMORY, word
 from ._held_rows import HeldRows
 from ._index_checks import check_reads
 from ._table import Call, CallFailed, check
-from ._table_codec import value_encoder_of
 from ._table_constants import Constants
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
-from ._table_values import TableValue, doc_bytes
-from ._typed_codec import decoder_of, encoder_of, extension
+from ._table_values import TableValue, doc_bytes, table_value
 from ._typed_definition import Definition, Refused, Task, definition_of, milliseconds
 from ._typed_replica import DEADLINE_MAX_MS, Context, When
-from ._typed_values import NIL, ValueType, type_of
+from ._typed_values import NIL, ValueType
 from ._write_barrier import may_bypass
 from .msgpack import pack, unpack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
 _TRACEBACK_BYTES_MAX = 15_000  # the library would cut off the end, which matters most
-_PLAIN_READERS = {type_of(each).read for each in (bool, int, str)}
 _PACKAGE = Path(__file__).parent
 _STANDARD_LIBRARY = str(Path(traceback.__file__).parent) + "/"
 
@@ -164,17 +160,13 @@ class _Entry:
     """A method, or a hook, whose `result` is None."""
 
     def __init__(self, function: Callable[..., Any], is_query: bool, has_context: bool,
-                 readers: Sequence[Callable[[Any], Any]],
+                 argument_types: Sequence[TableValue],
                  result: Union[ValueType, TableValue, None]) -> None:
         self.function, self.is_query, self.has_context = function, is_query, has_context
         self.result = result
-        self.encode_result = (compiled_encoder_of(result, value_encoder_of(result))
-                              if isinstance(result, TableValue) else encoder_of(NIL.write))
-        # Reads the array of raftcs_packed_t. Each decoder has the position of its address in that.
-        self.places = struct.Struct("PN" * len(readers)).unpack_from
-        self.decoders = [(2 * i, decoder_of(read)) for i, read in enumerate(readers)]
-        # The library has checked the arguments, so the package msgpack can decode these at once.
-        self.is_plain = bool(extension and readers) and _PLAIN_READERS.issuperset(readers)
+        self.encode_result = (row_encoder_of(result) if isinstance(result, TableValue)
+                              else encoder_of(NIL))
+        self.decode_arguments = arguments_decoder_of(argument_types) if argument_types else None
 
 
 def _reason(error: BaseException) -> str:
@@ -222,12 +214,12 @@ class TableType:
         for method in (*definition.methods.values(), *definition.tasks):
             declarations.append(method.declaration)
             self._entries.append(_Entry(method.function, method.is_query, method.has_context,
-                                        method.readers, method.result))
+                                        method.argument_types, method.result))
         for hook, declaration in HOOKS.items():
             if hasattr(definition.cls, hook):
                 declarations.append(declaration)
                 self._entries.append(_Entry(getattr(definition.cls, hook), False, True,
-                                            [type_of(str).read] * (hook == "on_timer"), None))
+                                            [table_value(str)] * (hook == "on_timer"), None))
         run = _table_ffi.Run(Callback(self._run))
         methods = [TableMethod(each.encode(), run) for each in declarations]
         tables = [table._declaration(name).encode() for name, table in definition.tables.items()]
@@ -315,14 +307,9 @@ class TableType:
         call.thread = get_ident()
         call.tracked = None if entry.is_query else {}
         arguments = [instance, TableContext(call, txn)] if entry.has_context else [instance]
-        if entry.is_plain:
+        if entry.decode_arguments:
             start = txn.argument_array
-            arguments += extension.unpackb(MEMORY[start:start + txn.argument_array_len])
-        elif entry.decoders:
-            places = entry.places(MEMORY, txn.arguments)
-            for i, decode in entry.decoders:
-                start = places[i]
-                arguments.append(decode(MEMORY[start:start + places[i + 1]]))
+            arguments += entry.decode_arguments(MEMORY[start:start + txn.argument_array_len])
         try:
             result = entry.function(*arguments)
         finally:

@@ -7,7 +7,8 @@ from __future__ import annotations
 import struct
 from typing import Any, Iterator, Optional, Tuple
 
-from ._typed_values import DEPTH_MAX, parse, parse_items
+from ._compiled_codec import fast_parse
+from ._typed_values import DEPTH_MAX, parse_items
 
 EAGER_BYTES_MAX = 16 << 10
 _ARRAYS = frozenset([*range(0x90, 0xA0), 0xDC, 0xDD])
@@ -82,7 +83,7 @@ def name_of_call(raw: bytes) -> Optional[bytes]:
 def parse_call(raw: bytes) -> Any:
     """As parse(). Requires: the call has a name."""
     if len(raw) <= EAGER_BYTES_MAX:
-        return parse(raw)
+        return fast_parse(raw)
     try:
         if _skip(raw, 1, 0) == len(raw):
             return _lazy(raw, 0)

@@ -9,23 +9,21 @@ from typing import (Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Typ
                     overload)
 
 from . import _ffi, errors
+from ._compiled_codec import Decoder, result_decoder_of, untyped_decoder, untyped_encoder
 from ._declared import Declared
 from ._events import Reply
 from ._layout import Layout, Unsupported, declared_layout, described_layout
 from ._live_query import READ_OPTIONS, AsyncWatch, Watch
-from ._result_decoder import result_decoder
 from ._table_described import (DESCRIBE, UndescribedField, field_check_of, read_described,
                                write_described)
 from ._table_values import TableValue, table_value
-from ._typed_codec import Decoder, decoder_of, encoder_of
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
 from ._typed_hints import hints_of
-from ._typed_values import SCALARS, pairs, parse, plain
+from ._typed_values import NIL, pairs, plain
 from .msgpack import pack, unpack
 
 Service = TypeVar("Service")
 UNMATCHED = (Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS)  # no method has run
-_PLAIN_ENCODERS = {kind.text: (cls, encoder_of(kind.write)) for cls, kind in SCALARS.items()}
 
 
 @dataclasses.dataclass
@@ -75,32 +73,32 @@ def _known_fields(kind: Any, value: Any) -> Any:
 def _layout_of(method: Method) -> Layout:
     if isinstance(method.result, TableValue):
         return declared_layout(method.result)
+    if method.result is NIL:
+        raise Unsupported
     try:  # The types of a deterministic service are a subset, with the same encoding.
         return declared_layout(table_value(hints_of(method.function)["return"]))
-    except TypeError:  # only a table service checks the defaults of a record
+    except Exception:  # only a table service checks the defaults of a record
         raise Unsupported from None
 
 
 @functools.lru_cache(maxsize=1024)
 def _declared_decoder(method: Method) -> Decoder:
-    kind, general = method.result, decoder_of(method.result.read)
-    if isinstance(kind, TableValue):  # its records ignore unknown fields themselves
-        return result_decoder(lambda: _layout_of(method), general) if kind.shape else general
-    description = kind.description
+    kind, parse = method.result, untyped_decoder()
 
-    def decode(raw: bytes) -> Any:
+    def decode_plain(raw: bytes) -> Any:
+        parsed = parse(raw)
         try:
-            return general(raw)
+            return kind.read(parsed)
         except ValueError:
-            return kind.read(_known_fields(description, parse(raw)))
+            if isinstance(kind, TableValue):  # its records ignore unknown fields themselves
+                raise
+            return kind.read(_known_fields(kind.description, parsed))
 
-    if isinstance(description, str):
-        return general
-    return result_decoder(lambda: _layout_of(method), decode)
+    return result_decoder_of(lambda: _layout_of(method), decode_plain)
 
 
 def _declared(name: str, method: Method) -> Stub:
-    encoders = list(map(encoder_of, method.writers))
+    encoders = method.encoders
     count = len(encoders)
     head = pack([name, *[None] * count])[:-count or None]
 
@@ -152,39 +150,41 @@ def _described_decoder(packed_kind: bytes, has_formats: bool, checks_fields: boo
     kind = unpack(packed_kind)
     knows_fields = field_check_of(kind) if checks_fields else None
 
-    def decode(raw: bytes) -> Any:
+    def decode_plain(raw: bytes) -> Any:
         value = unpack(raw)
         if knows_fields and not knows_fields(value):
             raise UndescribedField
         return read_described(kind, value) if has_formats else value
 
-    if isinstance(kind, str):
-        return decode if has_formats else unpack
-    return result_decoder(lambda: described_layout(kind), decode)
+    return result_decoder_of(lambda: described_layout(kind), decode_plain)
+
+
+def _is_sent_as_given(kind: Any, applies_defaults: bool) -> bool:
+    """Whether a value of built-in classes needs no conversion. `kind` is its described type."""
+    name, *parts = [kind] if isinstance(kind, str) else kind
+    if name == "record":
+        return all((applies_defaults or "default" not in each)
+                   and _is_sent_as_given(each["type"], applies_defaults) for each in parts[0])
+    if name in ("optional", "list", "set", "map", "tuple"):
+        return all(_is_sent_as_given(part, applies_defaults) for part in parts)
+    return bool(name != "json")
 
 
 def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
     """The service checks the values. An omitted argument without a default is sent as nil."""
-    count = len(method["arguments"])
-    head = pack([method["name"], *[None] * count])[:-count or None]
-    encoders = [_PLAIN_ENCODERS.get(str(each.get("format", each["type"])))
-                for each in method["arguments"]]
+    names = [each["name"] for each in method["arguments"]]
+    is_plain = all(_is_sent_as_given(each.get("format", each["type"]),
+                                     bool(method.get("applies_defaults")))
+                   for each in method["arguments"])
+    pack_plain = untyped_encoder(lambda _: b"")
 
     def encode_plain(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
-        """Most calls pass only scalars that need no conversion, by position."""
-        if named or len(values) != count:
+        """Most calls pass all arguments, as values that need no conversion."""
+        rest = names[len(values):]
+        if not is_plain or len(values) + len(named) != len(names) or named.keys() != set(rest):
             return encode(values, named)
-        call = head
-        try:
-            for plain_encoder, value in zip(encoders, values):
-                if plain_encoder is None or type(value) is not plain_encoder[0]:
-                    break
-                call += plain_encoder[1](value)
-            else:
-                return call
-        except ValueError:
-            pass
-        return encode(values, named)
+        call = [method["name"], *values, *map(named.__getitem__, rest)]
+        return pack_plain(call) or encode(values, named)
 
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         arguments = method["arguments"]

@@ -9,11 +9,11 @@ from typing import (TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTupl
                     Sequence, TypeVar, Union)
 
 from . import errors
+from ._compiled_codec import encoder_of
 from ._index import Index
 from ._table import Table
 from ._table_records import MISSING
 from ._table_values import Role, TableValue, declare_doc, declare_field, table_value
-from ._typed_codec import encoder_of
 from ._typed_hints import hints_of, own_annotations
 from ._typed_values import NIL, ValueType, checked_name, describe_fields, type_of
 from .msgpack import pack
@@ -63,6 +63,7 @@ class Method:
     result: Union[ValueType, TableValue]
     description: Dict[str, Any]  # in a deterministic service
     declaration: str  # in a table service, which the library describes
+    argument_types: List[TableValue]  # in a table service
 
     def __init__(self, name: str, function: Any, has_tables: bool, period_ms: int = 0) -> None:
         self.function, self._period_ms = function, period_ms
@@ -88,18 +89,18 @@ class Method:
             self._declare(checked_name(name), hints_of(function, extras=True), has_result)
         else:
             self._describe(checked_name(name), hints, has_result)
-        self.encode_result = encoder_of(self.result.write)
 
     def _take_arguments(self, name: str, kinds: Mapping[str, Union[ValueType, TableValue]]) -> None:
         self.readers = [kind.read for kind in kinds.values()]
-        self.writers = [kind.write for kind in kinds.values()]
         text = ", ".join(f"{each}: {kind.text}" for each, kind in kinds.items())
         self.wrong_arguments = f"wrong arguments: expected {name}({text})"
 
     def _describe(self, name: str, hints: Dict[str, Any], has_result: bool) -> None:
         kinds = {each: type_of(hints[each]) for each in self.parameters.parameters}
         self._take_arguments(name, kinds)
+        self.encoders = list(map(encoder_of, kinds.values()))
         self.result = result = type_of(hints["return"]) if has_result else NIL
+        self.encode_result = encoder_of(result)
         arguments, _ = describe_fields(kinds, {
             each.name: each.default for each in self.parameters.parameters.values()})
         self.description = {"name": name, "kind": "query" if self.is_query else "command",
@@ -109,7 +110,8 @@ class Method:
         kinds = {each: table_value(hints[each], Role.ARGUMENT)
                  for each in self.parameters.parameters}
         self._take_arguments(name, kinds)
-        self.writers = [table_value(hints[each], Role.SENT).write for each in kinds]
+        self.argument_types = list(kinds.values())
+        self.encoders = [encoder_of(table_value(hints[each], Role.SENT)) for each in kinds]
         result = table_value(hints["return"], Role.RESULT) if has_result else None
         self.result = result or NIL
         ending = (result.declaration if result else "nil") + (
@@ -137,16 +139,15 @@ class Task(Method):
                             "ctx.after() and on_timer")
         super().__init__(name, function, has_tables, period_ms)
         self.name = name
-        self._encoders = list(map(encoder_of, self.writers))
 
     def encode_call(self, values: Sequence[Any]) -> bytes:
         """Wrong arguments are a bug of the service, so they fail its call and do not refuse it."""
         try:
-            if len(values) != len(self._encoders):
+            if len(values) != len(self.encoders):
                 self.parameters.bind(*values)  # The code that runs the task adds its defaults.
             head = pack([self.name, *[None] * len(values)])[:-len(values) or None]
             return head + b"".join(
-                [encode(value) for encode, value in zip(self._encoders, values)])
+                [encode(value) for encode, value in zip(self.encoders, values)])
         except (TypeError, ValueError) as error:
             raise TypeError(f"cannot schedule a task with {self.wrong_arguments}: "
                             f"{error}") from error

@@ -13,12 +13,12 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from . import _ffi, errors
 from ._breakpoint import breakpoint_advice
+from ._compiled_codec import fast_parse
 from ._library import api
 from ._plugin_code import (is_plugin_file, method_files, pin_zipapp, program_files,
                            reads_beside_itself)
 from ._table_ffi import SM_TABLES
 from ._table_service import TableType
-from ._typed_codec import parse_trusted
 from ._typed_definition import Definition, definition_of
 from ._typed_replica import PART_BYTES, RESULT_BYTES_MAX, Context, Replica
 from .config import raise_error
@@ -58,7 +58,7 @@ class Channel:
     def receive(self) -> Any:
         data, size = c_void_p(), c_size_t()
         _check(api.raftcs_channel_receive(self._handle, FOREVER, byref(data), byref(size)))
-        return parse_trusted(string_at(data, size.value))
+        return fast_parse(string_at(data, size.value))
 
     def ask(self, *question: Any) -> Any:
         self.send(pack(question))

@@ -14,6 +14,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from types import MemberDescriptorType
 from typing import AbstractSet, Any, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
+from ._compiled_codec import fast_pack, untyped_encoder
 from ._typed_library import IMMUTABLE, library_name, make_library_value
 from ._typed_values import Extension, pairs, parse
 from .msgpack import _length, pack
@@ -24,6 +25,7 @@ PARSE_DEPTH_MAX = 3 * DEPTH_MAX + 8  # a shared dataclass takes three levels
  BYTEARRAY, NAMED_TUPLE, FLAG) = range(1, 15)
 RECORD = "$record"  # the first key of a dataclass in a stored default
 CONTAINERS = (dict, list, set, deque, bytearray)
+SCALARS = frozenset({str, int, bytes, bool, float, type(None)})
 MAPPINGS = {cls.__name__: cls for cls in (Counter, OrderedDict, defaultdict)}
 FACTORIES = {cls.__name__: cls for cls in (*CONTAINERS, Counter, OrderedDict, int, float, str,
                                            bool, bytes, tuple)}
@@ -43,6 +45,18 @@ def _tagged(tag: int, *items: bytes) -> bytes:
     return _array([bytes((0xD4, 0, tag)), *items])
 
 
+def _plain_scalar(value: Any) -> bytes:
+    if type(value) is str:
+        raw = value.encode("utf-8", "surrogatepass")
+        return _length(len(raw), 0xA0, 31, (0xD9, 0xDA, 0xDB)) + raw
+    if type(value) is int and not -1 << 63 <= value < 1 << 64:
+        return _tagged(BIG_INT, pack(hex(value)))
+    return pack(value if value == value else math.nan)  # processors disagree on NaN's bits
+
+
+_scalar = untyped_encoder(_plain_scalar)
+
+
 def _defaults(cls: Any) -> Dict[str, Any]:
     defaults = {}
     for field in dataclasses.fields(cls):
@@ -57,6 +71,20 @@ def _defaults(cls: Any) -> Dict[str, Any]:
 def _slots(cls: type) -> List[str]:
     return [name for base in cls.__mro__ if "__slots__" in vars(base)
             for name, member in vars(base).items() if type(member) is MemberDescriptorType]
+
+
+@functools.lru_cache(maxsize=None)
+def _field_names(cls: Any) -> List[str]:
+    return [field.name for field in dataclasses.fields(cls)]
+
+
+@functools.lru_cache(maxsize=None)
+def _nature_of(cls: Any) -> Tuple[bool, Optional[str]]:
+    """Whether the identity of its objects does not matter, and its name among IMMUTABLE."""
+    is_value = cls is frozenset or issubclass(cls, (tuple, enum.Enum)) or (
+        dataclasses.is_dataclass(cls) and cls.__dataclass_params__.frozen
+        and cls.__dataclass_params__.eq)
+    return is_value, library_name(cls)
 
 
 def _attributes(owner: Any) -> Dict[str, Any]:
@@ -129,6 +157,7 @@ class _Encoder:
         self._numbers: Dict[int, int] = {}
         self._defaults: Dict[type, Dict[str, bytes]] = {}
         self._open_sets = 0
+        self._heads: Dict[type, bytes] = {}  # the tag and name of each dataclass so far
 
     def field(self, name: str, value: Any, depth: int = 0) -> bytes:
         try:
@@ -138,7 +167,8 @@ class _Encoder:
             raise TypeError(f"{where} '{name}': {error}") from None
 
     def each_field(self, values: Mapping[str, Any], depth: int = 0) -> Dict[str, bytes]:
-        return {name: self.field(name, values[name], depth) for name in sorted(values)}
+        return {name: _scalar(value) if type(value := values[name]) in SCALARS
+                else self.field(name, value, depth) for name in sorted(values)}
 
     def changed_fields(self, values: Mapping[str, Any], initial: Dict[str, bytes],
                        prefix: str = "", depth: int = 0) -> Dict[str, bytes]:
@@ -153,20 +183,14 @@ class _Encoder:
 
     def _value(self, value: Any, depth: int) -> bytes:
         kind: type = type(value)
-        if kind is str:
-            raw: bytes = value.encode("utf-8", "surrogatepass")
-            return _length(len(raw), 0xA0, 31, (0xD9, 0xDA, 0xDB)) + raw
-        if kind is int and not -1 << 63 <= value < 1 << 64:
-            return _tagged(BIG_INT, pack(hex(value)))
-        if value is None or kind in (int, bytes, bool, float):
-            return pack(value if value == value else math.nan)  # processors disagree on NaN's bits
+        if kind in SCALARS:
+            return _scalar(value)
         if depth >= DEPTH_MAX:
             raise TypeError(f"it nests more than {DEPTH_MAX} objects")
-        if kind is frozenset or isinstance(value, (tuple, enum.Enum)) or (
-                dataclasses.is_dataclass(kind) and value.__dataclass_params__.frozen
-                and value.__dataclass_params__.eq):
+        is_value, name = _nature_of(kind)
+        if is_value:
             return self._object(value, depth + 1)
-        if name := library_name(kind):
+        if name:
             parts = IMMUTABLE[name].parts(value)
             return _tagged(LIBRARY, pack(name), *self._items(parts, depth + 1))
         return self._mutable(value, depth + 1)
@@ -185,13 +209,16 @@ class _Encoder:
         return _tagged(SHARED, self._object(value, depth))
 
     def _items(self, values: Iterable[Any], depth: int) -> List[bytes]:
-        return [self._value(item, depth) for item in values]
+        return [_scalar(item) if type(item) in SCALARS else self._value(item, depth)
+                for item in values]
 
     def _entries(self, value: Any, depth: int) -> bytes:
         return _map([self._value(k, depth) + self._value(v, depth) for k, v in value.items()])
 
     def _object(self, value: Any, depth: int) -> bytes:
         kind = type(value)
+        if kind in self._heads:
+            return self._dataclass(value, depth)
         if kind is dict:
             return self._entries(value, depth)
         if kind is list:
@@ -236,13 +263,14 @@ class _Encoder:
         return pack(name)
 
     def _dataclass(self, value: Any, depth: int) -> bytes:
-        cls = type(value)
+        cls: Any = type(value)
         try:
-            values = {field.name: getattr(value, field.name) for field in dataclasses.fields(cls)}
+            values = {name: getattr(value, name) for name in _field_names(cls)}
         except AttributeError as error:
             raise TypeError(f"a field is not set: {error}") from None
-        if extra := _attributes(value).keys() - values.keys():
-            raise TypeError(f"the attribute '{min(extra)}' is not a field of {cls.__name__}")
+        if not (names := _attributes(value).keys()) <= values.keys():
+            extra = min(names - values.keys())
+            raise TypeError(f"the attribute '{extra}' is not a field of {cls.__name__}")
         if self._omits:
             if cls not in self._defaults:
                 self._defaults[cls] = _Encoder(self._module).each_field(_defaults(cls), 1)
@@ -250,12 +278,14 @@ class _Encoder:
         else:
             fields = {RECORD: pack(None), **self.each_field(values, depth)}
         constant = self._names_constants and self._module.name_of(value)
-        return _tagged(DATACLASS, self._class_name(cls), _map(_entries_of(fields)),
-                       *([pack(constant)] if constant else []))
+        if cls not in self._heads:
+            self._heads[cls] = bytes((0xD4, 0, DATACLASS)) + self._class_name(cls)
+        raw = self._heads[cls] + _map(_entries_of(fields))
+        return b"\x94" + raw + pack(constant) if constant else b"\x93" + raw
 
 
 def _entries_of(fields: Mapping[str, bytes]) -> List[bytes]:
-    return [pack(name) + raw for name, raw in fields.items()]
+    return [fast_pack(name) + raw for name, raw in fields.items()]
 
 
 def _parse(raw: bytes) -> Any:

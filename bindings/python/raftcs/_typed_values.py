@@ -91,6 +91,8 @@ class ValueType(NamedTuple):
     text: str
     read: Callable[[Any], Any]  # from the result of parse()
     write: Callable[[Any], Any]  # to the argument of msgpack.pack()
+    parts: Tuple[ValueType, ...] = ()
+    cls: Any = None  # of a record
 
 
 def expect(value: Any, *kinds: type) -> Any:
@@ -146,7 +148,8 @@ SCALARS: Dict[type, ValueType] = {
 def _list(item: ValueType) -> ValueType:
     return ValueType(["list", item.description], f"list[{item.text}]",
                      lambda value: [item.read(each) for each in expect(value, list)],
-                     lambda value: [item.write(each) for each in expect(value, list, tuple)])
+                     lambda value: [item.write(each) for each in expect(value, list, tuple)],
+                     (item,))
 
 
 def pairs(value: Any) -> Iterator[Tuple[Any, Any]]:
@@ -159,13 +162,14 @@ def _map(key: ValueType, item: ValueType) -> ValueType:
     return ValueType(
         ["map", key.description, item.description], f"map[{key.text}, {item.text}]",
         lambda value: {key.read(k): item.read(v) for k, v in pairs(value)},
-        lambda value: {key.write(k): item.write(v) for k, v in expect(value, dict).items()})
+        lambda value: {key.write(k): item.write(v) for k, v in expect(value, dict).items()},
+        (key, item))
 
 
 def _optional(item: ValueType) -> ValueType:
     return ValueType(["optional", item.description], f"optional[{item.text}]",
                      lambda value: None if value is None else item.read(value),
-                     lambda value: None if value is None else item.write(value))
+                     lambda value: None if value is None else item.write(value), (item,))
 
 
 def _describe_field(name: str, kind: ValueType, default: Any) -> Dict[str, Any]:
@@ -234,7 +238,8 @@ def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
 
     description, text = describe_fields(
         fields, {field.name: default_of(field) for field in dataclasses.fields(cls)})
-    return ValueType(["record", description], "{" + text + "}", read, write)
+    return ValueType(["record", description], "{" + text + "}", read, write,
+                     tuple(fields.values()), cls)
 
 
 def type_of(annotation: Any, outer: Tuple[type, ...] = ()) -> ValueType:

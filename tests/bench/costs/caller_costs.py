@@ -10,6 +10,7 @@
 Timers add work to some calls, so each count is the minimum or the median of several calls.
 """
 import argparse
+import importlib
 import json
 import re
 import statistics
@@ -22,17 +23,15 @@ from pathlib import Path
 from typing import Any, Callable, Iterator
 from unittest import mock
 
-# The binding uses this package if it is installed, and the counts must not depend on that.
-sys.modules['msgpack'] = None
-import kernel_costs as kernel  # noqa: E402
-from cost_table import check_costs  # noqa: E402
-from rig.table_cluster import TableCluster, has_no_service_threads  # noqa: E402
-from bench.caller import accounts  # noqa: E402
-from bench.transactions.clusters import family  # noqa: E402
-from rig.gateway import Gateway  # noqa: E402
-from bench.caller.systems import Reader, compile_c, compile_reader  # noqa: E402
+import kernel_costs as kernel
+from cost_table import check_costs
+from rig.table_cluster import TableCluster, has_no_service_threads
+from bench.caller import accounts
+from bench.transactions.clusters import family
+from rig.gateway import Gateway
+from bench.caller.systems import Reader, compile_c, compile_reader
 
-from raftcs import _extension, _typed_client  # noqa: E402
+from raftcs import _extension
 
 HERE = Path(__file__).resolve().parent
 RECORDED = HERE / 'caller_recorded.txt'
@@ -105,8 +104,7 @@ def count_python_calls(cluster: AccountsCluster) -> Counts:
         return events.count('call') + events.count('c_call')
 
     def counts(prefix: str) -> Counts:
-        _typed_client._declared_decoder.cache_clear()
-        service = cluster.session.service(accounts.Accounts)
+        service = cluster.session.service(importlib.reload(accounts).Accounts)  # with new codecs
         for kind, query in (('row', lambda: service.row(7)),
                             ('page', lambda: service.page(0, 100))):
             yield f'{prefix}{kind}.calls', min(calls_of(query) for _ in range(SAMPLES))

@@ -42,31 +42,7 @@ rcs_typed_test(builds)
 rcs_typed_test(large_calls)
 rcs_typed_test(codec)
 rcs_typed_test(result_codec)
-rcs_typed_test(result_codec uncompiled)
-set_property(TEST typed_result_codec_uncompiled APPEND PROPERTY ENVIRONMENT RAFTCS_PYTHON_EXTENSION=0)
 set_property(TEST typed_result_codec APPEND PROPERTY LABELS full)
-# Debian's python3-msgpack is for Debian's Python, which need not be the first in PATH.
-function(rcs_codec_extension_test)
-  foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
-    execute_process(COMMAND ${python} -c "import msgpack._cmsgpack"
-                    RESULT_VARIABLE missing OUTPUT_QUIET ERROR_QUIET)
-    if(NOT missing)
-      add_test(NAME typed_codec_extension
-               COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_codec.py extension)
-      set_tests_properties(typed_codec_extension PROPERTIES TIMEOUT 600 ENVIRONMENT
-                           RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
-      # The binding's own C extension would take the place of msgpack's.
-      add_test(NAME typed_result_codec_extension
-               COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_result_codec.py extension)
-      set_tests_properties(typed_result_codec_extension PROPERTIES TIMEOUT 600 LABELS full
-        ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_PYTHON_EXTENSION=0")
-      return()
-    endif()
-  endforeach()
-  rcs_skip(typed_result_codec_extension "needs Python's msgpack with its C extension")
-  rcs_skip(typed_codec_extension "needs Python's msgpack with its C extension")
-endfunction()
-rcs_codec_extension_test()
 if(TARGET raftcs-gateway)
   rcs_typed_test(tools)
   rcs_typed_test(calls)

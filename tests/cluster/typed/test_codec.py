@@ -1,18 +1,16 @@
-"""The codec's shortcuts give the bytes, values and errors of pack() and parse().
-
-With the argument `extension`, they use the C extension of the package msgpack; otherwise not."""
+"""The C extension gives the bytes, values and errors of pack() and parse() at their limits."""
 import collections
 import dataclasses
 import enum
 import random
-import sys
 import unittest
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 import languages  # noqa: F401  (selects the library)
 
-from raftcs import _typed_codec as codec
-from raftcs._table_values import table_value
+from raftcs import _compiled_codec as codec
+from raftcs._layout import declared_layout
+from raftcs._table_values import Role, table_value
 from raftcs._typed_values import DEPTH_MAX, NIL, parse, type_of
 from raftcs.msgpack import pack
 
@@ -43,12 +41,13 @@ SCALARS: List[Any] = [
 VALUES = [
     *SCALARS, *([each] for each in SCALARS), *({'key': each} for each in SCALARS), (1, 2),
     *([1] * size for size in (0, 15, 16, 65536)), {str(i): i for i in range(16)},
+    {1: True}, {True: True}, {1.0: True}, {Number.LARGE: True}, dict.fromkeys(range(65536), True),
     collections.OrderedDict(a=1), Row('ann', [1, 1 << 40], {'a': None, 'b': 1}, b'\xff'),
     Row('\ud800', [], {}, b''), Row(Text('a'), [Number.LARGE], {}, b'')]
 ANNOTATIONS = [bool, int, float, str, bytes, Optional[int], List[int], List[str], List[bytes],
-               List[float], Dict[str, int], Dict[str, bytes], Row]
-KINDS: List[Any] = [NIL, *map(type_of, ANNOTATIONS), *map(table_value, ANNOTATIONS),
-                    table_value(Tuple[int, int]), table_value(Any)]
+               List[float], Dict[str, int], Dict[str, bytes], Dict[int, bool], Row]
+KINDS: List[Any] = [NIL, *map(type_of, ANNOTATIONS),
+                    *(table_value(it, Role.SENT) for it in [*ANNOTATIONS, Tuple[int, int], Any])]
 
 
 def outcome(function: Callable[[Any], Any], argument: Any) -> str:
@@ -80,30 +79,38 @@ def encodings() -> Iterator[bytes]:
                 yield raw[:at] + bytes([chance.randrange(256)]) + raw[at + 1:]
 
 
-class Shortcuts(unittest.TestCase):
+class Limits(unittest.TestCase):
     def test_encoders_equal_pack(self) -> None:
         for kind in KINDS:
-            encode = codec.encoder_of(kind.write)
+            encode = codec.encoder_of(kind)
             for value in VALUES:
                 self.assertEqual(outcome(encode, value),
                                  outcome(lambda each: pack(kind.write(each)), value), kind.text)
 
-    def test_parse_trusted_equals_parse(self) -> None:
+    def test_fast_pack_equals_pack(self) -> None:
+        cycle: List[Any] = []
+        cycle.append(cycle)
+        nested = [1]
+        while len(nested) < DEPTH_MAX + 4:
+            nested.append(([nested[-1]], (nested[-1],), {1: nested[-1]})[len(nested) % 3])
+        for value in (*VALUES, *nested):
+            self.assertEqual(outcome(codec.fast_pack, value), outcome(pack, value))
+        self.assertRaises(RecursionError, codec.fast_pack, cycle)
+
+    def test_fast_parse_equals_parse(self) -> None:
         for raw in encodings():
-            self.assertEqual(outcome(codec.parse_trusted, raw), outcome(parse, raw), raw[:20])
+            self.assertEqual(outcome(codec.fast_parse, raw), outcome(parse, raw), raw[:20])
 
     def test_decoders_equal_parse(self) -> None:
         short = [raw for raw in encodings() if len(raw) < 300 or raw[0] in b'\xc5\xc6']
-        for kind in KINDS:
-            decode = codec.decoder_of(kind.read)
+        for kind in map(table_value, [*ANNOTATIONS, Tuple[int, int], Any]):
+            def plain(raw: bytes) -> Any:
+                return kind.read(parse(raw))
+
+            decode = codec.result_decoder_of(lambda: declared_layout(kind), plain)
             for raw in short:
-                self.assertEqual(outcome(decode, raw),
-                                 outcome(lambda each: kind.read(parse(each)), raw), raw[:20])
+                self.assertEqual(outcome(decode, raw), outcome(plain, raw), raw[:20])
 
 
 if __name__ == '__main__':
-    if sys.argv[1:] != ['extension']:
-        codec.extension = None
-    elif codec.extension is None:
-        sys.exit('the C extension of msgpack was not found')
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

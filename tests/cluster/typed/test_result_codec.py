@@ -1,12 +1,9 @@
-"""The generated codecs of results and calls give the values and errors of the general ones.
-
-With the argument `extension`, they use the C extension of the package msgpack; otherwise not."""
+"""With and without the C extension, results and calls have the same values and errors."""
 import collections
 import dataclasses
 import datetime
 import decimal
 import enum
-import io
 import random
 import sys
 import unittest
@@ -15,12 +12,11 @@ from typing import Annotated, Any, Callable, Iterator, NamedTuple, Optional, Typ
 from unittest import mock
 
 import languages  # noqa: F401  (selects the library)
-from test_codec import SCALARS, outcome
+from test_codec import SCALARS, VALUES, outcome
 
 import raftcs
-from raftcs import _extension, _page_decoder, _result_decoder, _table_codec, _table_service
+from raftcs import _extension
 from raftcs import _typed_client as client
-from raftcs._typed_codec import decoder_of, encoder_of
 from raftcs._typed_definition import definition_of
 from raftcs.msgpack import pack, unpack
 
@@ -120,19 +116,19 @@ def functions_run(decode: Callable[[bytes], Any], raw: bytes) -> set[str]:
 
 
 class Results(unittest.TestCase):
-    def compare(self, stub_of: Callable[[], client.Stub], raw: bytes, is_generated: bool) -> None:
+    def compare(self, stub_of: Callable[[], client.Stub], raw: bytes, is_compiled: bool) -> None:
         def decoder() -> Callable[[bytes], Any]:
             client._declared_decoder.cache_clear()
             client._described_decoder.cache_clear()
             return stub_of().decode
 
-        with mock.patch.object(client, 'result_decoder', lambda _, general: general):
+        with mock.patch.object(_extension, 'compiled', None):
             slow = decoder()
         fast = decoder()
         for each in variants(raw):
             self.assertEqual(outcome(fast, each), outcome(slow, each), each[:80])
-        self.assertEqual(functions_run(fast, raw).isdisjoint({'parse_trusted', 'unpack'}),
-                         is_generated, raw[:80])
+        self.assertEqual(functions_run(fast, raw).isdisjoint({'decode_plain'}),
+                         is_compiled and _extension.compiled is not None, raw[:80])
 
     def test_a_table_service_by_class_and_by_name(self) -> None:
         for case in BASIC + RICH + UNSUPPORTED:
@@ -159,15 +155,21 @@ class Results(unittest.TestCase):
             self.assertEqual(outcome(lambda each: client._described(method).decode(each), raw),
                              outcome(unpack, raw))
 
-    def test_arguments_by_position_equal_those_by_keyword(self) -> None:
-        for kind in ('bool', 'int', 'float', 'str', 'bytes', 'json'):
+    def test_the_arguments_of_a_call_by_name(self) -> None:
+        records = [['record', [{'name': 'key', 'type': 'int'}, {'name': 'n', 'type': 'int', **it}]]
+                   for it in ({}, {'default': 7})]
+        for kind in ('bool', 'int', 'float', 'str', 'bytes', 'json', 'uuid', ['list', 'json'],
+                     ['set', 'int'], ['tuple', 'int', 'int'], ['map', 'str', 'float'], *records):
             for applies_defaults in (False, True):
-                encode = client._described({
-                    'name': 'put', 'kind': 'command', 'applies_defaults': applies_defaults,
-                    'arguments': [{'name': 'x', 'type': kind}]}).encode
-                for value in SCALARS:
-                    self.assertEqual(outcome(lambda each: encode([each], {}), value),
-                                     outcome(lambda each: encode([], {'x': each}), value))
+                method = {'name': 'put', 'kind': 'command', 'applies_defaults': applies_defaults,
+                          'arguments': [{'name': 'x', 'type': kind}]}
+                with mock.patch.object(_extension, 'compiled', None):
+                    plain = client._described(method, checks_fields=False).encode
+                encode = client._described(method).encode
+                for value in (each for each in VALUES if len(repr(each)) < 999):
+                    expected = outcome(lambda each: plain([each], {}), value)
+                    self.assertEqual(outcome(lambda each: encode([each], {}), value), expected)
+                    self.assertEqual(outcome(lambda each: encode([], {'x': each}), value), expected)
 
 
 def random_page(chance: random.Random) -> list[Account]:
@@ -178,30 +180,6 @@ def random_page(chance: random.Random) -> list[Account]:
 
 
 class Pages(unittest.TestCase):
-    def test_decoding(self) -> None:
-        method = definition_of(service_of(list[Account], [])).methods[b'get']
-        fast, slow = client._declared('get', method).decode, decoder_of(method.result.read)
-        chance, beginning = random.Random(1), b'\x85\xa2id'
-        marker = pack(_page_decoder._MARKER)
-        for odd in [*STRANGERS, beginning, marker, _page_decoder._MARKER, b'x' * 9000]:
-            for name in vars(ANN):
-                rows = list(map(vars, random_page(chance)))
-                valid = pack(rows)
-                chance.choice(rows)[name] = odd
-                at = chance.randrange(len(valid))
-                for raw in (valid, pack(rows), pack(rows).replace(beginning, marker, 1), valid[:at],
-                            valid[:at] + chance.randbytes(1) + valid[at + 1:]):
-                    self.assertEqual(outcome(fast, raw), outcome(slow, raw), raw)
-
-    def test_usual_pages_are_read_by_column_with_the_extension(self) -> None:
-        for count in (16, 1 << 16):
-            method = definition_of(service_of(list[Pair], [])).methods[b'get']
-            rows = [{'left': 300}] * count
-            with mock.patch('io.BytesIO', wraps=io.BytesIO) as stream, \
-                    mock.patch.object(_extension, 'compiled', None):  # it would read them itself
-                self.assertEqual(client._declared('get', method).decode(pack(rows)), rows)
-            self.assertEqual(stream.called, _result_decoder.extension is None)
-
     def test_encoding(self) -> None:
         def reply(harness: raftcs.Harness) -> Any:
             try:
@@ -211,9 +189,7 @@ class Pages(unittest.TestCase):
 
         chance, rows = random.Random(1), []
         fast = raftcs.Harness(service_of(list[Account], rows))
-        with mock.patch.object(_table_service, 'value_encoder_of',
-                               lambda kind: encoder_of(kind.write)), \
-                mock.patch.object(_extension, 'compiled', None):
+        with mock.patch.object(_extension, 'compiled', None):
             slow = raftcs.Harness(service_of(list[Account], rows))
         for odd in SCALARS:
             for name in vars(ANN):
@@ -262,8 +238,4 @@ class Pages(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if sys.argv[1:] != ['extension']:
-        _result_decoder.extension = _table_codec.extension = None
-    elif _result_decoder.extension is None:
-        sys.exit('the C extension of msgpack was not found')
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

@@ -37,7 +37,8 @@ CONVERTED = [
     (datetime.datetime, [datetime.datetime(2020, 1, 2, tzinfo=datetime.timezone.utc)]),
     (Annotated[int, raftcs.Format('uint8')], [0, 255]), (raftcs.Float32, [0.5]),
     (Annotated[int, raftcs.Format('uint64')], [1, 2, 3, 1 << 63]), (frozenset[int], [{1, 300}])]
-UNUSUAL = [(Any, [1, {'k': [None]}]), (dict[str, int], [{}, {'a': 1}]), (Text, [Text('t')])]
+UNUSUAL = [(Any, [1, {'k': [None]}]), (dict[str, int], [{}, {'a': 1}]), (Text, [Text('t')]),
+           (dict[int, list[str]], [{300: ['a'], -1: []}]), (dict[Colour, int], [{Colour.RED: 1}])]
 STRANGERS = [None, True, 1, 2.0, 2.5, 1 << 63, (-1 << 63) - 1, float('nan'), float('inf'), 'a',
              '\ud800', Text('t'), b'a', bytearray(b'a'), [], (), {}, [None],
              enum.IntEnum('N', 'A').A]
@@ -80,6 +81,25 @@ def any_kind(chance, depth=0):
     hint, make = (list[hint], list) if form == 3 else chance.choice(
         [(tuple[hint, ...], tuple), (collections.deque[hint], collections.deque)])
     return Kind(hint, lambda: make(sample() for _ in range(chance.choice([0, 1, 2, 2, 16]))))
+
+
+def basic_kind(chance, depth=0):
+    """A type of a deterministic service."""
+    form = chance.randrange(6) if depth < 3 else None
+    if form not in (0, 1, 2, 3):
+        hint, values = chance.choice(USUAL)
+        return Kind(hint, lambda: chance.choice(values))
+    if form == 0:
+        parts = {f'f{i}': basic_kind(chance, depth + 1) for i in range(chance.choice([1, 2, 16]))}
+        cls = dataclasses.make_dataclass('Row', [(name, it.hint) for name, it in parts.items()])
+        return Kind(cls, lambda: cls(*(part.sample() for part in parts.values())))
+    hint, sample = basic_kind(chance, depth + 1)
+    if form == 1:
+        return Kind(Optional[hint], lambda: sample() if chance.random() < 0.7 else None)
+    if form == 2:
+        return Kind(list[hint], lambda: [sample() for _ in range(chance.choice([0, 1, 2, 16]))])
+    key, keys = chance.choice(USUAL[:2])
+    return Kind(dict[key, hint], lambda: {chance.choice(keys): sample() for _ in range(3)})
 
 
 def spoiled(chance, value):

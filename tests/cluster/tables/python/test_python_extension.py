@@ -4,6 +4,7 @@ An argument names another build of the extension, with the sanitizers or with ne
 import contextlib
 import copy
 import dataclasses
+import datetime
 import gc
 import os
 import random
@@ -19,15 +20,14 @@ from itertools import islice
 from pathlib import Path
 from unittest import mock
 
-from generated_rows import KEYS, any_kind, damaged, record_kind, spoiled
+from generated_rows import KEYS, STRANGERS, any_kind, basic_kind, damaged, record_kind, spoiled
 from python_rig import Rig
 from rig.table_cluster import raftcs
 
-from raftcs import _compiled_codec, _extension, _layout, _result_decoder
+from raftcs import _compiled_codec, _extension, _layout
 from raftcs._plugin_code import program_files
-from raftcs._table_codec import value_encoder_of
-from raftcs._table_values import table_value
-from raftcs._typed_codec import decoder_of
+from raftcs._table_values import Role, table_key, table_value
+from raftcs._typed_values import parse, type_of
 from raftcs.msgpack import pack
 
 SEEDS = int(os.environ.get('SEEDS', 24))
@@ -54,9 +54,13 @@ def outcome(function, *arguments):
     return result, [str(each.message) for each in caught]
 
 
-def decoder(kind):
-    return _result_decoder.result_decoder(lambda: _layout.declared_layout(kind),
-                                          decoder_of(kind.read))
+def decoder(kind, plain=None):
+    return _compiled_codec.result_decoder_of(lambda: _layout.declared_layout(kind),
+                                             plain or (lambda raw: kind.read(parse(raw))))
+
+
+def without_fallback(encoder_of, kind):
+    return encoder_of(kind._replace(write=mock.Mock(side_effect=AssertionError('it fell back'))))
 
 
 def python_calls(function):
@@ -124,21 +128,131 @@ class Equivalence(unittest.TestCase):
             generated = record_kind(chance)
             kind = table_value(list[generated.hint])
             raw = pack(kind.write([generated.sample(), generated.sample()]))
-            fast, slow = decoder(kind), decoder(kind)
+            fast = decoder(kind)
+            with without_extension():
+                slow = decoder(kind)
             for each in (raw, *damaged(chance, raw)):
-                with without_extension():
-                    expected = outcome(slow, each)
-                self.assertEqual(outcome(fast, each), expected, f'seed {seed}: {each[:200]}')
+                self.assertEqual(outcome(fast, each), outcome(slow, each),
+                                 f'seed {seed}: {each[:200]}')
 
     def test_long_values(self):
         for size in (65535, 65536):
             row = ['x' * size, b'x' * size, [1] * size]
             cls = dataclasses.make_dataclass('Long', [('a', str), ('b', bytes), ('c', list[int])])
             kind, refuse = table_value(cls), mock.Mock(side_effect=AssertionError)
-            encode = _compiled_codec.compiled_encoder_of(kind, refuse)
-            self.assertEqual(encode(cls(*row)), pack(row))
-            decode = _compiled_codec.result_decoder_of(_layout.declared_layout(kind), refuse)
-            self.assertEqual(decode(pack(dict(zip('abc', row)))), cls(*row))
+            named = pack(dict(zip('abc', row)))
+            self.assertEqual(without_fallback(_compiled_codec.row_encoder_of, kind)(cls(*row)),
+                             pack(row))
+            self.assertEqual(without_fallback(_compiled_codec.encoder_of, kind)(cls(*row)), named)
+            self.assertEqual(decoder(kind, refuse)(named), cls(*row))
+
+
+class Encoding(unittest.TestCase):
+    """An idempotency key compares the bytes of arguments, and replicas those of replies."""
+
+    def compare(self, kind, value_of, encoder_of=_compiled_codec.encoder_of):
+        """Returns whether the extension has encoded the value itself."""
+        write = mock.Mock(side_effect=kind.write)
+        self.assertEqual(outcome(encoder_of(kind._replace(write=write)), value_of()),
+                         outcome(lambda value: pack(kind.write(value)), value_of()), kind.text)
+        return not write.called
+
+    def compare_generated(self, kind_of, type_for):
+        compiled = total = 0
+        for seed in range(25 * SEEDS):
+            chance = random.Random(seed)
+            generated = kind_of(chance)
+            kind = type_for(generated.hint)
+            for value in (generated.sample(), *(spoiled(chance, generated.sample()) for _ in 'ab')):
+                compiled += self.compare(kind, lambda: value)
+                total += 1
+        self.assertTrue(0.2 < compiled / total < 0.7, 'both codecs must get values')
+
+    def test_generated_arguments_of_table_services(self):
+        self.compare_generated(lambda chance: chance.choice([any_kind, record_kind])(chance),
+                               lambda hint: table_value(hint, Role.SENT))
+
+    def test_generated_values_of_deterministic_services(self):
+        self.compare_generated(basic_kind, type_of)
+
+    def test_keys(self):
+        for hint, key in KEYS:
+            for value in (key(1), key(20), (1,), (1, 'a', 2), [1, 'a'], (1.0, 'a'), *STRANGERS):
+                self.compare(table_key(hint), lambda: value, _compiled_codec.key_encoder_of)
+
+    def test_long_arguments_run_no_python_code(self):
+        accounts = [Account(n, 'ann') for n in range(99)]
+        for hint, value in ((list[int], [*range(99)]), (list[Account], accounts),
+                            (dict[int, Account], dict(enumerate(accounts)))):
+            for kind in (type_of(hint), table_value(hint, Role.SENT)):
+                encode = _compiled_codec.encoder_of(kind)
+                self.assertEqual(python_calls(lambda: encode(value)), ['<lambda>'])
+
+    def test_subclasses_are_left_to_the_plain_codec(self):
+        def backwards(base):
+            return type('Backwards', (base,), {'__iter__': lambda it: iter([2, 1]),
+                                               'items': lambda it: [(2, 2), (1, 1)]})
+
+        for hint, value in ((list[int], backwards(list)([1, 2])),
+                            (list[int], backwards(tuple)([1, 2])),
+                            (dict[int, int], backwards(dict)({1: 1, 2: 2})),
+                            (list[float], [type('Real', (float,), {'__float__': lambda _: 2.})(1)]),
+                            (list[str], [type('Text', (str,), {'encode': lambda _: b'b'})('a')]),
+                            (list[Account], [type('Savings', (Account,), {'cents': 1})(2, 'ann')])):
+            for kind in (type_of(hint), table_value(hint, Role.SENT)):
+                self.assertFalse(self.compare(kind, lambda: value))
+
+    def test_an_attribute_in_place_of_a_field_is_reported(self):
+        cls = dataclasses.make_dataclass('Row', [('cents', int, 0)])
+        row = cls()
+        del row.cents
+        row.cent = 5
+        self.assertFalse(self.compare(table_value(cls, Role.SENT), lambda: row))
+
+    def test_deep_types(self):
+        hint, value = int, 1
+        for _ in range(40):
+            hint, value = list[hint], [value]
+            for kind in (type_of(hint), table_value(hint, Role.SENT)):
+                self.assertTrue(self.compare(kind, lambda: value))
+
+    def test_code_that_reads_a_field_runs_once(self):
+        def emptying_rows():
+            rows[:] = [cls(), cls(), None]
+            return rows
+
+        def read(*_):
+            rows.pop()
+            return len(rows)
+
+        rows = []
+        for name, member in (('cents', property(read)), ('__getattr__', read),
+                             ('__getattribute__', read)):
+            cls = dataclasses.make_dataclass('Row', [('cents', int)], init=False)
+            kind = type_of(list[cls])
+            setattr(cls, name, member)
+            self.assertFalse(self.compare(kind, emptying_rows))
+
+    def test_a_container_that_changes_meanwhile_is_encoded_again(self):
+        class Changing(datetime.tzinfo):
+            def utcoffset(self, _):
+                while changes:
+                    changes.pop()(value)
+                    gc.collect()
+                return datetime.timedelta(0)
+
+        def times():
+            return [datetime.datetime(2020, 1, day, tzinfo=Changing()) for day in (1, 2, 3)]
+
+        for hint, make, grow in (
+                (list[list[datetime.datetime]], lambda: [times(), times()],
+                 lambda it: it.extend([[]] * 99)),
+                (dict[int, list[datetime.datetime]], lambda: {1: times(), 2: times()},
+                 lambda it: it.update(dict.fromkeys(range(3, 99), [])))):
+            kind = table_value(hint, Role.SENT)
+            for change in (lambda it: it.clear(), lambda it: it.pop(1), grow):
+                value, changes = make(), [change]
+                self.assertEqual(_compiled_codec.encoder_of(kind)(value), pack(kind.write(value)))
 
 
 class Scans(unittest.TestCase):
@@ -150,13 +264,19 @@ class Scans(unittest.TestCase):
     def test_plain_rows_run_no_python_code(self):
         kind = table_value(list[Account])
         decode, raw = decoder(kind), pack(kind.write(self.rows))
-        encode = _compiled_codec.compiled_encoder_of(kind, value_encoder_of(kind))
+        encode = _compiled_codec.row_encoder_of(kind)
         self.assertEqual(python_calls(lambda: encode(self.rows)), ['<lambda>'])
         decode(raw)
         for read in (lambda: decode(raw), lambda: self.rig.look(lambda it: list(it.t.values()))):
             self.assertLess(len(python_calls(read)), len(self.rows) / 2)
         for scan in (lambda it: list(it.t.scan()), lambda it: list(it.by_cents.scan())):
             self.assertNotIn('_walk', python_calls(lambda: self.rig.look(scan)))
+
+    def test_frozen_rows_run_no_python_code(self):
+        cls = dataclasses.make_dataclass('Row', [('cents', int), ('tax', int, 0)], frozen=True)
+        decode, raw = decoder(table_value(cls)), pack({'cents': 1, 'tax': 2})
+        self.assertEqual(python_calls(lambda: decode(raw)), ['<lambda>'])
+        self.assertEqual(decode(raw), cls(1, 2))
 
     def test_a_class_that_changes_during_a_scan_builds_the_next_row(self):
         def doubled(row, name, value):
@@ -260,24 +380,29 @@ class References(unittest.TestCase):
         kind = table_value(generated.hint)
         keys = _compiled_codec.stored_decoder_of(table_value(int))
         values = [generated.sample(), *(spoiled(chance, generated.sample()) for _ in range(4))]
-        raw, named = value_encoder_of(kind)(values[0]), pack(kind.write(values[0]))
+        raw, named = _compiled_codec.row_encoder_of(kind)(values[0]), pack(kind.write(values[0]))
+        written, quiet = kind.write(values[0]), kind._replace(write=id)
         inputs = [raw, named, *damaged(chance, raw), *damaged(chance, named)]
         versions = {0: object()}
 
         def convert():
-            encode = _compiled_codec.compiled_encoder_of(kind, id)
-            for value in values:
-                encode(value)
-            if rows := _compiled_codec.stored_decoder_of(kind):
-                decode = _compiled_codec.result_decoder_of(_layout.declared_layout(kind), id)
+            for encode in (_compiled_codec.row_encoder_of(quiet), _compiled_codec.encoder_of(quiet),
+                           _compiled_codec.untyped_encoder(id)):
+                for value in (*values, written):
+                    encode(value)
+            any_plan = _compiled_codec._plan('any')
+            for decode in (decoder(kind, id), _extension.compiled.Codec(any_plan, id).decode):
                 for each in inputs:
                     decode(each)
+            if rows := _compiled_codec.stored_decoder_of(kind):
+                for each in inputs:
                     batch = _extension.compiled.Batch(keys, rows, (b'\xcd\1\2' + each) * 2,
                                                       len(each) % 2, versions, 0, versions[0])
                     list(batch), batch.progress()
 
         fields = [getattr(value, name, keys) for value in values for name in kind.record.names]
         watched = [generated.hint, keys, id, versions, versions[0], *values, *inputs, *fields,
+                   *(vars(each) for each in values if hasattr(each, '__dict__')), written,
                    _extension.compiled.Codec, _extension.compiled.Batch, None, True, False]
         return convert, watched
 

@@ -4,10 +4,12 @@
 // and service_proxy.js uses the general functions of table_values.js.
 'use strict';
 
-const { Reader, STATE_DEPTH_MAX, Writer, encode, isPlainObject } = require('./msgpack.js');
+const { Reader, STATE_DEPTH_MAX, Writer, encode, entriesOf, isPlainObject } =
+  require('./msgpack.js');
 const { INTEGERS, isBasicScalar } = require('./service_types.js');
 const { blankOf, namedEncoderOf } = require('./table_codec.js');
-const { canOmit, read, withFormerNames } = require('./table_values.js');
+const { canOmit, checkContainer, fieldOf, fieldsOf, isStrayNull, read, withFormerNames } =
+  require('./table_values.js');
 
 const NULL = encode(null);
 
@@ -88,6 +90,72 @@ function resultDecoderOf({ result }) {
   };
 }
 
+function refuse() {
+  throw new TypeError('the value is unusual');
+}
+
+/** A table service applies the defaults of omitted fields. A deterministic one needs them all. */
+function recordWriterOf(type, isTableMethod) {
+  const fields = type[1];
+  const keys = fields.map(({ name }) => encode(name));
+  const writers = fields.map((member) => writerOf(member.type, isTableMethod));
+  const mayOmit = fields.map((each) => isTableMethod && canOmit(each) && !hasFormerName(each));
+  return (out, value) => {
+    const record = fieldsOf(type, value);
+    if (!isTableMethod && !(isPlainObject(value) && Object.keys(value).length === keys.length)) {
+      refuse();
+    }
+    const items = new Array(keys.length);
+    let count = 0;
+    for (let i = 0; i < keys.length; i++) {
+      const item = fieldOf(record, fields[i].name);
+      if (item !== undefined && !isStrayNull(fields[i], item)) {
+        items[i] = item;
+        count++;
+      } else if (!mayOmit[i]) refuse();
+    }
+    out.map(count);
+    for (let i = 0; i < keys.length; i++) {
+      if (items[i] === undefined) continue;
+      out.raw(keys[i]);
+      writers[i](out, items[i]);
+    }
+  };
+}
+
+/** A function that appends a value to a Writer, as the general functions would encode it. */
+function writerOf(type, isTableMethod) {
+  const [kind, first] = Array.isArray(type) ? type : [];
+  if (kind === 'record') return recordWriterOf(type, isTableMethod);
+  if (kind === 'optional') {
+    const writeItem = writerOf(first, isTableMethod);
+    return (out, value) => ((value ?? null) === null ? out.null() : writeItem(out, value));
+  }
+  if (kind === 'list' || (kind === 'tuple' && isTableMethod)) {
+    const writers = type.slice(1).map((part) => writerOf(part, isTableMethod));
+    return (out, value) => {
+      if (Object.getPrototypeOf(checkContainer(type, value)) !== Array.prototype) refuse();
+      const { length } = value;
+      out.array(length);
+      for (let i = 0; i < length; i++) writers[kind === 'list' ? 0 : i](out, value[i]);
+      if (value.length !== length) refuse(); // a getter has changed it
+    };
+  }
+  if (kind === 'map' && isTableMethod) {
+    const [writeKey, writeItem] = type.slice(1).map((part) => writerOf(part, true));
+    return (out, value) => {
+      const entries = entriesOf(checkContainer(type, value));
+      out.map(entries.length);
+      for (const [key, item] of entries) {
+        writeKey(out, key);
+        writeItem(out, item);
+      }
+    };
+  }
+  // A deterministic service has its own rules for the keys of a map.
+  return isTableMethod || isBasicScalar(type) ? namedEncoderOf(type) : refuse;
+}
+
 /** The arguments in an object, by position and without the omitted ones at the end. */
 function positionalOf(names, args) {
   const named = args[0] ?? {};
@@ -99,12 +167,12 @@ function positionalOf(names, args) {
 }
 
 function callEncoderOf({ name, arguments: members, applies_defaults: isTableMethod }) {
-  // A deterministic service has its own rules for containers.
-  const isUsual = (each) => (isTableMethod ? !hasFormerName(each) : isBasicScalar(each.type));
-  if (!members.every((each) => isUsual(each) && each.name !== '__proto__')) return () => undefined;
+  if (members.some((each) => hasFormerName(each) || each.name === '__proto__')) {
+    return () => undefined;
+  }
   const head = encode(name);
   const names = members.map((each) => each.name);
-  const encoders = members.map(({ type }) => namedEncoderOf(type));
+  const encoders = members.map(({ type }) => writerOf(type, isTableMethod));
   const required = members.findLastIndex((each) => !isTableMethod || !canOmit(each)) + 1;
   return (args, hasClass) => {
     const values = isTableMethod && hasClass ? positionalOf(names, args) : args;

@@ -109,7 +109,19 @@ class Writer {
     this.#bytes.writeDoubleBE(this.#isShortest && Number.isNaN(value) ? NaN : value, at + 1);
   }
 
+  /** Writes a string of under 32 ASCII characters, without the two native calls of text(). */
+  #tryShortText(value) {
+    const start = this.#room(1 + value.length);
+    const bytes = this.#bytes;
+    let all = 0;
+    for (let i = 0; i < value.length; i++) all |= bytes[start + 1 + i] = value.charCodeAt(i);
+    bytes[start] = 0xa0 | value.length;
+    if (all >= 0x80) this.#end = start;
+    return all < 0x80;
+  }
+
   text(value) {
+    if (this.#isShortest && value.length < 32 && this.#tryShortText(value)) return;
     const size = Buffer.byteLength(value);
     if (this.#isShortest && size < 32) this.#head(0xa0 | size);
     else this.#sized(0xd9, size);
@@ -124,7 +136,9 @@ class Writer {
 
   raw(encoded) {
     const at = this.#room(encoded.length);
-    this.#bytes.set(encoded, at);
+    const bytes = this.#bytes;
+    if (encoded.length > 16) bytes.set(encoded, at);
+    else for (let i = 0; i < encoded.length; i++) bytes[at + i] = encoded[i];
   }
 
   take() {

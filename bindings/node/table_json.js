@@ -1,8 +1,10 @@
 // table_json.js: JSON values whose numbers survive, which JSON.parse() would round.
 'use strict';
 
-const { inspect } = require('node:util');
+const { inspect, isDeepStrictEqual } = require('node:util');
 const { isPlainObject } = require('./msgpack.js');
+
+const LONG_ARRAY_ITEMS = 64;
 
 const numerals = new WeakMap(); // Number object -> the digits that it stands for
 const originals = new WeakMap(); // object or array -> the text that it was parsed from
@@ -38,6 +40,9 @@ function parseJson(text) {
 /** Refuses `map[key] = x` and `array[-1] = x`. A subclass or a RegExp match has own properties. */
 function checkNoProperties(container) {
   if (![Array, Map, Set].includes(container.constructor)) return;
+  // This finds other properties without making a string of each index.
+  if (Array.isArray(container) && container.length > LONG_ARRAY_ITEMS &&
+      isDeepStrictEqual(container, Array.prototype.slice.call(container))) return;
   const last = Object.keys(container).at(-1); // indexes come first
   if (last === undefined) return;
   if (Array.isArray(container)) {

@@ -62,6 +62,21 @@ function valueOf(type) {
   }
 }
 
+/** The value with a stray at one place, or with a property added, removed, hidden or renamed. */
+function spoiled(value) {
+  const isRecord = value?.constructor === Object && !SCALARS.json.includes(value);
+  if (!(isRecord || Array.isArray(value)) || below(8) === 0) return pick(STRAYS);
+  const key = pick(Object.keys(value)) ?? 'added';
+  const item = value[key];
+  const form = below(9);
+  if (form > 4) return Object.defineProperty(value, key, { value: spoiled(item) });
+  if (form === 0) return Object.assign(value, { added: 1 });
+  if (form === 1) return Object.defineProperty(value, key, { enumerable: false });
+  delete value[key];
+  if (form === 2) value[`old_${key}`] = item;
+  return form === 3 && isRecord ? Object.assign(Object.create({ [key]: item }), value) : value;
+}
+
 /** A result as the library sends it, which names the items of a tuple. */
 function resultOf(type) {
   const [kind, first, second] = Array.isArray(type) ? type : [];
@@ -106,10 +121,10 @@ test('a scalar result of another type', () => {
 
 test('arguments, right and wrong', () => {
   let accepted = 0;
-  for (let i = 0; i < 4 * ROUNDS; i++) {
-    const method = { name: 'm', arguments: randomFields(below(2)), applies_defaults: below(3) > 0 };
+  for (let i = 0; i < 16 * ROUNDS; i++) {
+    const method = { name: 'm', arguments: randomFields(below(4)), applies_defaults: below(3) > 0 };
     const entries = method.arguments.filter(() => below(8)).map(({ name, type }) =>
-      [below(20) ? name : `old_${name}`, below(6) ? valueOf(type) : pick(STRAYS)]);
+      [below(20) ? name : `old_${name}`, below(4) ? valueOf(type) : spoiled(valueOf(type))]);
     const hasClass = below(2) === 0;
     const args = hasClass && method.applies_defaults ? [Object.fromEntries(entries)]
       : entries.map(([, value]) => value);
@@ -119,5 +134,29 @@ test('arguments, right and wrong', () => {
     assert.deepEqual(fast, encodeAnyCall(method, args, hasClass));
     accepted++;
   }
-  assert.ok(accepted > ROUNDS, `the fast path took only ${accepted} calls`);
+  assert.ok(accepted > 4 * ROUNDS, `the fast path took only ${accepted} calls`);
+});
+
+test('a list of records takes the fast path', () => {
+  const type = ['list', ['record', [{ name: 'a', type: 'int' }, { name: 'b', type: 'str' }]]];
+  const records = Array.from({ length: 100 }, (_, a) => ({ b: 'x', a }));
+  for (const isTable of [false, true]) {
+    const method = { name: 'm', arguments: [{ name: 'x', type }], applies_defaults: isTable };
+    assert.deepEqual(tryEncodeCall(method, [records]), encodeAnyCall(method, [records]));
+  }
+});
+
+test('a long list must not have other properties', () => {
+  const list = Array(100).fill(1);
+  assert.equal(write(['list', 'int'], list).length, 100);
+  list[-1] = 1;
+  assert.throws(() => write(['list', 'int'], list), /the property '-1' of this Array/);
+});
+
+test('short strings have their shortest form', () => {
+  for (const text of ['', 'x'.repeat(31), '\x7f', '\x80', 'a\u0100', 'é'.repeat(15)]) {
+    const bytes = Buffer.from(text);
+    assert.deepEqual(encode([text]), Buffer.from([0x91, 0xa0 + bytes.length, ...bytes]));
+  }
+  assert.deepEqual([...encode('é'.repeat(16)).subarray(0, 2)], [0xd9, 32]);
 });

@@ -94,7 +94,8 @@ type method struct {
 	run      func(state any, ctx *Context, args any) (any, error)
 	table    *tableMethod // nil in a deterministic service
 
-	isSubscription bool
+	arguments, result *values.Codec // for clients
+	isSubscription    bool
 }
 
 // Method is a command or query. The fields of the struct A are its arguments, and R is its result.
@@ -131,6 +132,7 @@ func declare[S, A, R any](t *Type[S], name, kind string,
 	if typeOf[R]() != typeOf[None]() {
 		m.Result = values.Describe(typeOf[R]())
 	}
+	m.arguments, m.result = values.NewCodec(m.argsType), values.NewCodec(typeOf[R]())
 	m.run = func(state any, ctx *Context, args any) (any, error) {
 		return run(state.(*S), ctx, args.(A))
 	}
@@ -234,7 +236,8 @@ func (m *method) declareIn(ctx context.Context) context.Context {
 }
 
 func (m Method[A, R]) encode(args A) ([]byte, error) {
-	return values.EncodeArguments(m.declared.Name, reflect.ValueOf(args), m.declared.table != nil)
+	return m.declared.arguments.EncodeCall(m.declared.Name, reflect.ValueOf(args),
+		m.declared.table != nil)
 }
 
 func decodeReply[R any](m *method, reply raftcs.Reply, err error) (R, error) {
@@ -247,11 +250,7 @@ func decodeReply[R any](m *method, reply raftcs.Reply, err error) (R, error) {
 	if err != nil || m.Result == "nil" {
 		return result, err
 	}
-	parsed, err := values.Parse(reply.Data, values.StateDepthMax)
-	if err == nil {
-		err = values.DecodeTyped(parsed, reflect.ValueOf(&result).Elem())
-	}
-	if err != nil {
+	if err = m.result.DecodeResult(reply.Data, reflect.ValueOf(&result).Elem()); err != nil {
 		err = m.badResult(0, ": "+err.Error())
 	}
 	return result, err

@@ -6,6 +6,7 @@
 package msgpack
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -100,20 +101,21 @@ func AppendShortestText(out []byte, text string) []byte {
 
 // AppendInteger writes the shortest form.
 func AppendInteger(out []byte, value int64) []byte {
-	if value >= -32 && value < 128 {
+	switch {
+	case value >= -32 && value < 128:
 		return append(out, byte(value))
+	case value > math.MaxUint32:
+		return binary.BigEndian.AppendUint64(append(out, 0xcf), uint64(value))
+	case value > 0:
+		return appendLength(out, 0xcc, int(value))
+	case value >= math.MinInt8:
+		return append(out, 0xd0, byte(value))
+	case value >= math.MinInt16:
+		return binary.BigEndian.AppendUint16(append(out, 0xd1), uint16(value))
+	case value >= math.MinInt32:
+		return binary.BigEndian.AppendUint32(append(out, 0xd2), uint32(value))
 	}
-	var all [8]byte
-	binary.BigEndian.PutUint64(all[:], uint64(value))
-	for power := 0; ; power++ {
-		bits := 8 << power
-		if value >= 0 && (bits == 64 || value < 1<<bits) {
-			return append(append(out, 0xcc+byte(power)), all[8-bits/8:]...)
-		}
-		if value < 0 && value >= -1<<(bits-1) {
-			return append(append(out, 0xd0+byte(power)), all[8-bits/8:]...)
-		}
-	}
+	return binary.BigEndian.AppendUint64(append(out, 0xd3), uint64(value))
 }
 
 func appendLength(out []byte, code byte, length int) []byte {
@@ -263,6 +265,24 @@ func (r *Reader) Array() int {
 	return 0
 }
 
+// Map reads the header of a map and returns the number of its entries, which come next.
+func (r *Reader) Map() int {
+	if code := r.number(1); code>>4 == 0x8 || code == 0xde || code == 0xdf {
+		return int(r.count(code))
+	}
+	r.failed = true
+	return 0
+}
+
+// SkipIf skips these bytes if they come next, and returns whether they did.
+func (r *Reader) SkipIf(expected []byte) bool {
+	found := bytes.HasPrefix(r.data, expected)
+	if found {
+		r.data = r.data[len(expected):]
+	}
+	return found
+}
+
 // Rest returns the bytes that have not been read.
 func (r *Reader) Rest() []byte { return r.data }
 
@@ -274,13 +294,28 @@ func (r *Reader) Parsed() any {
 	return value
 }
 
-// Int reads an integer that is known to fit an int64.
+// Int reads an integer that fits an int64.
 func (r *Reader) Int() int64 {
+	if data := r.data; len(data) >= 5 && !r.failed { // the most frequent forms
+		switch code := data[0]; {
+		case code < 0x80:
+			r.data = data[1:]
+			return int64(code)
+		case code == 0xcd:
+			r.data = data[3:]
+			return int64(binary.BigEndian.Uint16(data[1:]))
+		case code == 0xce:
+			r.data = data[5:]
+			return int64(binary.BigEndian.Uint32(data[1:]))
+		}
+	}
 	switch code := r.number(1); {
 	case code < 0x80 || code >= 0xe0:
 		return int64(int8(code))
 	case code >= 0xcc && code <= 0xcf:
-		return int64(r.number(1 << (code - 0xcc)))
+		if number := r.number(1 << (code - 0xcc)); number <= math.MaxInt64 {
+			return int64(number)
+		}
 	case code >= 0xd0 && code <= 0xd3:
 		return r.signed(code)
 	}

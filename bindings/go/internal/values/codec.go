@@ -1,10 +1,11 @@
-// codec.go: converts keys, rows and results by position, without inspecting their types each time.
+// codec.go: converts keys, rows, arguments and results, without inspecting their types each time.
 
 package values
 
 import (
 	"reflect"
 	"unicode/utf8"
+	"unsafe"
 
 	"raftcs/internal/msgpack"
 )
@@ -12,18 +13,20 @@ import (
 // Codec converts the values of one type. It handles the most frequent kinds itself, and leaves the
 // others to the general encoder and decoder.
 type Codec struct {
-	kind   reflect.Kind // Int for any signed integer, String, Slice, Struct, or else Invalid
-	item   *Codec
-	fields []fieldCodec
+	kind    reflect.Kind // Int for any signed integer, String, Slice, Struct, or else Invalid
+	isTuple bool
+	item    *Codec
+	fields  []fieldCodec
 }
 
 type fieldCodec struct {
 	*Codec
 	name  string
+	key   []byte // the name, encoded
 	index int
 }
 
-// NewCodec requires a type that Declare or DeclareKey accepts.
+// NewCodec requires a type that Declare, DeclareKey or Describe accepts.
 func NewCodec(t reflect.Type) *Codec {
 	switch format := formatOf(t); {
 	case format != "" && format != "tuple":
@@ -34,9 +37,10 @@ func NewCodec(t reflect.Type) *Codec {
 	case t.Kind() == reflect.Slice && !isBytes(t):
 		return &Codec{kind: reflect.Slice, item: NewCodec(t.Elem())}
 	case t.Kind() == reflect.Struct:
-		c := &Codec{kind: reflect.Struct}
+		c := &Codec{kind: reflect.Struct, isTuple: format == "tuple"}
 		for _, field := range Fields(t) {
-			c.fields = append(c.fields, fieldCodec{NewCodec(field.Type), field.Name, field.Index[0]})
+			c.fields = append(c.fields, fieldCodec{NewCodec(field.Type), field.Name,
+				msgpack.AppendShortestText(nil, field.Name), field.Index[0]})
 		}
 		return c
 	}
@@ -59,6 +63,21 @@ func (c *Codec) AppendResult(out []byte, v reflect.Value) ([]byte, error) {
 	return e.out, e.err
 }
 
+// EncodeCall writes the call of a method. The codec is that of the struct of its arguments.
+func (c *Codec) EncodeCall(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
+	e := encoder{hasFormats: hasFormats, depth: 1}
+	e.checkJSON = func(v reflect.Value, _ *[]string) error {
+		warnOfArgument(name, v)
+		return nil
+	}
+	e.array(1 + len(c.fields))
+	e.text(name)
+	for _, field := range c.fields {
+		field.encode(&e, args.Field(field.index))
+	}
+	return e.out, e.err
+}
+
 func (c *Codec) encode(e *encoder, v reflect.Value) {
 	switch {
 	case c.kind == reflect.Int:
@@ -70,7 +89,13 @@ func (c *Codec) encode(e *encoder, v reflect.Value) {
 		for i := 0; i < v.Len() && e.err == nil; i++ {
 			c.item.encode(e, v.Index(i))
 		}
-	case c.kind == reflect.Struct:
+	case c.kind == reflect.Struct && !e.isByPosition && !c.isTuple:
+		e.pairs(len(c.fields))
+		for _, field := range c.fields {
+			e.out = append(e.out, field.key...)
+			field.encode(e, v.Field(field.index))
+		}
+	case c.kind == reflect.Struct && e.isByPosition:
 		e.array(len(c.fields))
 		for _, field := range c.fields {
 			if field.encode(e, v.Field(field.index)); e.err != nil {
@@ -113,4 +138,61 @@ func (c *Codec) Read(in *msgpack.Reader, out reflect.Value) error {
 		}
 	}
 	return in.Err()
+}
+
+// DecodeResult stores a reply in out, as Parse and DecodeTyped do.
+func (c *Codec) DecodeResult(data []byte, out reflect.Value) error {
+	if in := msgpack.NewReader(data); c.readUsual(&in, out) && len(in.Rest()) == 0 {
+		return nil
+	}
+	out.Set(reflect.Zero(out.Type()))
+	parsed, err := Parse(data, StateDepthMax)
+	if err != nil {
+		return err
+	}
+	return DecodeTyped(parsed, out)
+}
+
+// readUsual reads what a service of the same type sends: each field by name, in the declared order.
+func (c *Codec) readUsual(in *msgpack.Reader, out reflect.Value) bool {
+	switch {
+	case c.kind == reflect.Int:
+		number := in.Int()
+		out.SetInt(number)
+		return in.Err() == nil && !out.OverflowInt(number)
+	case c.kind == reflect.String:
+		out.SetString(in.Text())
+		return in.Err() == nil && utf8.ValidString(out.String())
+	case c.kind == reflect.Slice:
+		count := in.Array()
+		if in.Err() != nil || count > len(in.Rest()) {
+			return false
+		}
+		out.Set(reflect.MakeSlice(out.Type(), count, count))
+		if count > 0 && c.item.kind == reflect.Int && out.Type().Elem().Size() == 8 {
+			numbers := unsafe.Slice((*int64)(out.UnsafePointer()), count) // thrice as fast as Index
+			for i := range numbers {
+				numbers[i] = in.Int()
+			}
+			return in.Err() == nil
+		}
+		for i := 0; i < count; i++ {
+			if !c.item.readUsual(in, out.Index(i)) {
+				return false
+			}
+		}
+		return true
+	case c.kind == reflect.Struct && !c.isTuple:
+		if in.Map() != len(c.fields) {
+			return false
+		}
+		for _, field := range c.fields {
+			if !in.SkipIf(field.key) || !field.readUsual(in, out.Field(field.index)) {
+				return false
+			}
+		}
+		return in.Err() == nil
+	}
+	parsed := in.Parsed()
+	return in.Err() == nil && DecodeTyped(parsed, out) == nil
 }

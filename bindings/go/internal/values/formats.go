@@ -129,21 +129,6 @@ func EncodeList(items []any) ([]byte, error) {
 	return e.out, e.err
 }
 
-// EncodeArguments writes the call of a method, whose arguments are the fields of a struct.
-func EncodeArguments(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
-	e, fields := encoder{hasFormats: hasFormats, depth: 1}, Fields(args.Type())
-	e.checkJSON = func(v reflect.Value, _ *[]string) error {
-		warnOfArgument(name, v)
-		return nil
-	}
-	e.array(1 + len(fields))
-	e.text(name)
-	for _, field := range fields {
-		e.value(args.FieldByIndex(field.Index))
-	}
-	return e.out, e.err
-}
-
 func (e *encoder) key(v reflect.Value) {
 	if !e.formatted(keyFormatOf(v.Type()), v) {
 		e.value(v)

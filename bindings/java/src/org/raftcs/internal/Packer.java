@@ -52,7 +52,11 @@ public final class Packer {
     /** Unlike String.getBytes, this refuses a string that UTF-8 cannot hold. */
     public static byte[] utf8(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-        if (!text.equals(new String(bytes, StandardCharsets.UTF_8))) {
+        boolean mayBeReplaced = false; // getBytes writes '?' for it
+        for (byte each : bytes) {
+            mayBeReplaced |= each == '?';
+        }
+        if (mayBeReplaced && !text.equals(new String(bytes, StandardCharsets.UTF_8))) {
             throw new IllegalArgumentException("a lone surrogate");
         }
         return bytes;

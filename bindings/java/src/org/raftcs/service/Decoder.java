@@ -3,6 +3,7 @@ package org.raftcs.service;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -59,7 +60,9 @@ final class Decoder {
     }
 
     Object value(Shape shape, Object parsed) {
-        if (parsed == null && shape.raw() == Optional.class) {
+        if (parsed instanceof Long && (shape.raw() == long.class || shape.raw() == Long.class)) {
+            return parsed;
+        } else if (parsed == null && shape.raw() == Optional.class) {
             return Optional.empty();
         } else if (parsed == null && isState() && !shape.raw().isPrimitive()) {
             return null;
@@ -200,10 +203,26 @@ final class Decoder {
         }
     }
 
+    private static boolean areInOrder(List<Shape.Member> members, List<?> items) {
+        boolean areEqual = items.size() == 2 * members.size();
+        for (int i = 0; areEqual && i < members.size(); i++) {
+            areEqual = items.get(2 * i) instanceof byte[] name
+                    && Arrays.equals(name, members.get(i).utf8());
+        }
+        return areEqual;
+    }
+
     private Object fromNames(Class<?> type, Object parsed) {
+        List<Shape.Member> members = Shape.membersOf(type);
+        List<?> items = Wire.as(Pairs.class, parsed).items();
+        if (!isState() && areInOrder(members, items)) { // as nearly always, which needs no map
+            Object[] values = new Object[members.size()];
+            Arrays.setAll(values, i -> value(members.get(i).shape(), items.get(2 * i + 1)));
+            return construct(type, values);
+        }
         Map<String, Object> given = byName(parsed);
         List<Object> values = new ArrayList<>();
-        for (Shape.Member member : Shape.membersOf(type)) {
+        for (Shape.Member member : members) {
             Shape shape = member.shape();
             boolean isOmitted = isState() && !given.containsKey(member.name());
             values.add(isOmitted ? shape.zero() : value(shape, given.remove(member.name())));

@@ -204,7 +204,7 @@ final class Encoder {
     }
 
     private List<Object> items(Collection<?> all) {
-        List<Object> items = new ArrayList<>();
+        List<Object> items = new ArrayList<>(all.size());
         all.forEach(item -> items.add(value(item)));
         return items;
     }
@@ -220,10 +220,11 @@ final class Encoder {
     }
 
     private Object allFields(Object owner) {
-        List<Object> items = new ArrayList<>();
-        for (Shape.Member member : Shape.membersOf(owner.getClass())) {
+        List<Shape.Member> members = Shape.membersOf(owner.getClass());
+        List<Object> items = new ArrayList<>(2 * members.size());
+        for (Shape.Member member : members) {
             if (this != BY_POSITION) {
-                items.add(member.name());
+                items.add(member.encodedName());
             }
             try {
                 items.add(value(member.get(owner)));

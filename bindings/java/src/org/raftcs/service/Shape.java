@@ -36,15 +36,20 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.raftcs.internal.Packer.Encoded;
 import org.raftcs.internal.Packer.Pairs;
 
 /** A supported Java type, taken apart. `parts` are the type arguments. */
 record Shape(String kind, Class<?> raw, List<Shape> parts) {
     /** A field of a record or of a state machine. */
-    record Member(String name, Shape shape, Field field) {
+    record Member(String name, Shape shape, Field field, byte[] utf8, Encoded encodedName) {
         Member(Field field) {
             this(checkName(field.getName()), of(field), field);
             field.setAccessible(true);
+        }
+
+        Member(String name, Shape shape, Field field) {
+            this(name, shape, field, Wire.utf8(name), new Encoded(Wire.encode(name)));
         }
 
         /** Its value for a snapshot. */

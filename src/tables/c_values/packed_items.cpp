@@ -14,6 +14,16 @@ uint32_t hash_of_key(std::string_view key) {
   return static_cast<uint32_t>(std::hash<std::string_view>()(key));
 }
 
+// The size of the number with which `values` begins, or 0. Most long lists consist of numbers, and
+// this is several times as fast as In::value().
+inline size_t number_bytes(std::string_view values) {
+  constexpr size_t kNumberBytesMax = 9;
+  if (values.size() < kNumberBytesMax) return 0;
+  const auto tag = static_cast<uint8_t>(values.front());
+  if (tag < 0x80 || tag >= 0xe0) return 1;
+  return tag >= 0xca && tag <= 0xd3 ? 1 + (size_t{1} << (tag & 3)) : 0;
+}
+
 }  // namespace
 
 std::optional<PackedItems> PackedItems::index(const Type& type, std::string_view packed) {
@@ -28,7 +38,10 @@ std::optional<PackedItems> PackedItems::index(const Type& type, std::string_view
     const auto offset = static_cast<uint32_t>(in->position());
     if (i == 0 || offset - items.marks_.back().offset > kSkippedBytesMax)
       items.marks_.push_back({.position = i, .offset = offset});
-    items.take_item(&in);
+    if (const size_t bytes = is_map ? 0 : number_bytes(in.rest()))
+      in.take(bytes);
+    else
+      items.take_item(&in);
   }
   items.packed_ = packed.substr(0, in->position());
   if (in.failed() || (is_map && !items.index_keys())) return std::nullopt;
@@ -36,8 +49,17 @@ std::optional<PackedItems> PackedItems::index(const Type& type, std::string_view
 }
 
 PackedItems::Item PackedItems::at(size_t position) const {
-  In in(bytes_from(position));
-  return take_item(&in);
+  const std::string_view rest = position != 0 && position == next_.position
+                                    ? packed_.substr(next_.offset)
+                                    : bytes_from(position);
+  Item item{.key = {}, .value = rest.substr(0, key_type_ == nullptr ? number_bytes(rest) : 0)};
+  if (item.value.empty()) {
+    In in(rest);
+    item = take_item(&in);
+  }
+  next_ = {.position = static_cast<uint32_t>(position + 1),
+           .offset = static_cast<uint32_t>(item.value.data() + item.value.size() - packed_.data())};
+  return item;
 }
 
 std::optional<size_t> PackedItems::find(std::string_view ordered_key) const {

@@ -21,7 +21,7 @@ class PackedItems {
 
   std::string_view packed() const { return packed_; }
   size_t size() const { return size_; }
-  Item at(size_t position) const;
+  Item at(size_t position) const;  // fastest for the position after the previous one
   std::optional<size_t> find(std::string_view ordered_key) const;  // as append_key() writes it
 
  private:
@@ -38,6 +38,7 @@ class PackedItems {
   const Type* key_type_ = nullptr;  // null for a list
   std::string_view packed_;
   uint32_t size_ = 0;
+  mutable Mark next_{};      // of the item after the one that at() has returned
   std::vector<Mark> marks_;  // an offset for every item could be larger than the items
   std::vector<std::pair<uint32_t, uint32_t>> keys_;  // hashes and positions, sorted
 };

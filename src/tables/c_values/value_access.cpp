@@ -6,6 +6,7 @@
 
 #include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_set.hpp"
+#include "tables/types/plain_values.hpp"
 
 namespace raftcs::tables::values {
 namespace {
@@ -160,6 +161,8 @@ class ReplyCursor final : public Cursor {
       : handle_(handle),
         owner_(*root_of(container)->root),
         container_(lasting_handle_of(container)),
+        lazy_(container->lazy),
+        item_kind_(without_optional(without_optional(*container->type).parts.back()).kind),
         count_(child_count(*container)),
         is_reversed_(is_reversed) {}
 
@@ -169,11 +172,16 @@ class ReplyCursor final : public Cursor {
   }
 
   Result<bool> next() override { return ++steps_ <= count_; }
+  bool try_next() override { return steps_ < count_ && ++steps_ <= count_; }
 
   Value* current() const override {
-    Value* container = steps_ == 0 || steps_ > count_ ? nullptr : open_container();
-    if (container == nullptr) return nullptr;
-    return child_at(container, is_reversed_ ? count_ - steps_ : steps_ - 1);
+    Value* container = has_item() ? open_container() : nullptr;
+    return container != nullptr ? child_at(container, position()) : nullptr;
+  }
+
+  std::string_view peek(Type::Kind kind) const override {
+    if (lazy_ == nullptr || kind != item_kind_ || !has_item()) return {};
+    return lazy_->index.at(position()).value;
   }
 
   Status release() override {
@@ -183,6 +191,9 @@ class ReplyCursor final : public Cursor {
   }
 
  private:
+  bool has_item() const { return steps_ != 0 && steps_ <= count_; }
+  size_t position() const { return is_reversed_ ? count_ - steps_ : steps_ - 1; }
+
   // Returns null, and fails the call, if there is no room to build the container again.
   Value* open_container() const {
     Value* container = node_of(container_);
@@ -194,6 +205,8 @@ class ReplyCursor final : public Cursor {
   Value* const handle_;
   Root& owner_;
   raftcs_value_t* const container_;
+  const LazyItems* const lazy_;  // A lazy container is never evicted.
+  const Type::Kind item_kind_;
   const size_t count_;
   const bool is_reversed_;
   size_t steps_ = 0;
@@ -281,6 +294,7 @@ Status wrong_kind(const std::string& label, const Type& type, const char* wanted
 Result<std::string> check_scalar(const Type& type, const Scalar& scalar,
                                  const std::function<std::string()>& label) {
   if (!is_kind_for(scalar.kind, type)) return wrong_kind(label(), type, name_of(scalar.kind));
+  if (plain_size(type, scalar.packed) == scalar.packed.size()) return scalar.packed;
   std::string canonical;
   const Status valid = canonicalize(type, scalar.packed, &canonical);
   if (valid.is_ok()) return canonical;
@@ -302,6 +316,7 @@ Result<Value*> open_scalar(Value* handle, const char* name, Type::Kind kind) {
 }
 
 std::string_view peek(Value* handle, const char* name, Type::Kind kind) {
+  if (handle->cursor && name == nullptr) return handle->cursor->peek(kind);
   if (handle->pool->large_reply) return {};  // its scans can allocate
   const Value* row = handle->cursor ? handle->cursor->current() : handle;
   if (row == nullptr || name == nullptr || row->presence != Value::Presence::set ||

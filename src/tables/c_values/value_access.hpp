@@ -24,7 +24,8 @@ Result<std::string> check_scalar(const Type& type, const Scalar& scalar,
 
 // The node, if it holds a value of this kind.
 Result<Value*> open_scalar(Value* handle, const char* name, Type::Kind kind);
-// A field of a row that was not split, without splitting it. Empty: use open_scalar().
+// A field of a row that was not split, or the item of a scan of a large reply, without building its
+// node. Empty: use open_scalar().
 std::string_view peek(Value* handle, const char* name, Type::Kind kind);
 Result<uint64_t> count(Value* handle, const char* name);
 

@@ -7,6 +7,7 @@
 #include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_access.hpp"
 #include "tables/c_values/value_copy.hpp"
+#include "tables/types/plain_values.hpp"
 
 namespace raftcs::tables::values {
 namespace {
@@ -127,8 +128,15 @@ int32_t get_bool(raftcs_value_t* handle, const char* name) noexcept {
 }
 
 int64_t get_int(raftcs_value_t* handle, const char* name) noexcept {
-  return get_number<int64_t>(handle, name, Kind::integer, "int64_t; use raftcs_get_uint",
-                             [](In& in) { return in->read_int("", INT64_MIN, INT64_MAX); });
+  return get_number<int64_t>(
+      handle, name, Kind::integer, "int64_t; use raftcs_get_uint", [](In& in) -> int64_t {
+        const std::string_view rest = in.rest();  // The most frequent forms take no call.
+        if (rest.size() > 2 && rest[0] == '\xcd')
+          return static_cast<uint16_t>(number_after_tag(rest, 2));
+        if (rest.size() > 4 && rest[0] == '\xce')
+          return static_cast<uint32_t>(number_after_tag(rest, 4));
+        return in->read_int("", INT64_MIN, INT64_MAX);
+      });
 }
 
 uint64_t get_uint(raftcs_value_t* handle, const char* name) noexcept {
@@ -354,6 +362,9 @@ raftcs_value_t* scan_range(raftcs_value_t* handle, raftcs_value_t* start, raftcs
 }
 
 int32_t next_item(raftcs_value_t* handle) noexcept {
+  if (const Value* scan = value_of(handle);
+      scan->cursor && scan->pool->status().is_ok() && scan->cursor->try_next())
+    return 1;
   const bool has_item = run_for(handle, false, [](Value* in) -> Result<bool> {
     if (in->cursor) return in->cursor->next();
     RCS_ASSIGN(value, resolve(in));

@@ -95,7 +95,11 @@ class Cursor {
   virtual ~Cursor() = default;
   virtual std::string label() const = 0;
   virtual Result<bool> next() = 0;
+  // As next(), if that takes no work and finds an item. False: use next().
+  virtual bool try_next() { return false; }
   virtual Value* current() const = 0;  // null if there is none
+  // The current item if it is of this kind, without building its node. Empty: use current().
+  virtual std::string_view peek(Type::Kind) const { return {}; }
   virtual Status release() = 0;
 };
 

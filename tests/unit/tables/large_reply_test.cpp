@@ -132,6 +132,34 @@ TEST(LargeReply, GivesTheValuesHandlesAndErrorsOfAWholeTree) {
   }
 }
 
+TEST(LargeReply, AScanOfNumbersBuildsNoNodes) {
+  const Type type = type_from("list[optional[int]]");
+  std::vector<int64_t> numbers;
+  for (int i = 0; i < 9000; ++i) numbers.push_back((i % 2 == 0 ? 1 : -1) * (int64_t{1} << i % 63));
+  std::string packed;
+  Out out(&packed);
+  out.array(numbers.size() + 1);
+  for (const int64_t number : numbers) out.integer(number);
+  out.raw(kNil);
+  Reader reader(type);
+  ASSERT_TRUE(LargeReply::load(reader.root, Bytes::copy(packed)).is_ok());
+  raftcs_value_t* forward = with.scan_range(reader.handles[0], nullptr, nullptr, 0);
+  raftcs_value_t* back = with.scan_range(reader.handles[0], nullptr, nullptr, RAFTCS_SCAN_REVERSE);
+  with.next(back);
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    ASSERT_EQ(with.next(forward) + with.next(back), 2);
+    ASSERT_EQ(with.get_int(forward, nullptr), numbers[i]);
+    ASSERT_EQ(with.get_int(back, nullptr), numbers[numbers.size() - 1 - i]);
+  }
+  EXPECT_LT(reader.pool.next_serial(), 10U);
+  with.get_float(back, nullptr);
+  EXPECT_EQ(reader.pool.status().text(), "result[0] is optional[int], not a float");
+  reader.pool.clear_failure();
+  with.next(forward);
+  with.get_int(forward, nullptr);
+  EXPECT_EQ(reader.pool.status().code(), RAFTCS_ERR_NOT_FOUND);
+}
+
 TEST(LargeReply, ReadingAMatrixByColumnsBuildsALinearNumberOfNodes) {
   constexpr uint64_t kSide = 200;
   const Type type = type_from("list[list[int]]");

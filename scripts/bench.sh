@@ -6,6 +6,7 @@
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
 #   scripts/bench.sh caller DIR [--only MEASURE...]     one call at a time; see its --help
+#   scripts/bench.sh breadth DIR [--clients NAME...]    each call in each client; see its --help
 #   scripts/bench.sh indexes DIR [--only MEASURE...]    indexes and live queries; see its --help
 #   scripts/bench.sh spike DIR                    more calls than a service can run; see its --help
 #   scripts/bench.sh loop DIR [--only CASE...]    the longest iteration of the event loop
@@ -53,6 +54,11 @@ elif [ "${1-}" = caller ]; then
     echo "bench.sh: caller needs Node.js 26 or later, with its headers and npm" >&2
     exit 1
   fi
+elif [ "${1-}" = breadth ]; then
+  shift
+  program=breadth.py
+  targets=(raftcs-gateway)
+  packages=(python3-dev golang-go default-jdk-headless)  # it lists a client that it cannot build
 elif [ "${1-}" = indexes ]; then
   shift
   program=indexes/run.py
@@ -102,7 +108,7 @@ if [ $program = embedded ]; then
   fi
   exec tests/bench/embedded/embedded.sh "$@"
 fi
-if [[ $program != caller/run.py && $program != engine/run.py || -z ${RAFTCS_BUILD_DIR-} ]]; then
+if [[ ! $program =~ ^(caller/run|engine/run|breadth).py$ || -z ${RAFTCS_BUILD_DIR-} ]]; then
   cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
   cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
     raftcs_python "${targets[@]}"

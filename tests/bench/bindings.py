@@ -31,7 +31,8 @@ LIMIT_S = 60  # of one run, besides the time it measures
 
 # For each language: its toolchain, the command that builds its program (in a separate folder, if it
 # has one), and the command that runs it.
-PROGRAMS = {
+Program = tuple[str, list[str], list[str]]
+PROGRAMS: dict[str, Program] = {
     'python': ('python3', [], [sys.executable, '-B', 'load.py']),
     'python asyncio': ('python3', [], [sys.executable, '-B', 'load_asyncio.py']),
     'c++': ('c++', ['c++', '-std=c++23', '-O2', 'load.cpp', '-o', '{out}/load-cpp',
@@ -43,7 +44,7 @@ PROGRAMS = {
                        '--target-dir', '{out}/rust'],
              ['{out}/rust/release/load']),
     'java': ('javac', ['sh', '-ec', f'{ROOT}/bindings/java/build.sh {{out}}/raftcs.jar && '
-                       'javac -cp {out}/raftcs.jar -d {out}/java Load.java'],
+                       'javac -cp {out}/raftcs.jar -d {out}/java *.java'],
              ['java', '-cp', '{out}/raftcs.jar:{out}/java', 'Load']),
 }
 
@@ -59,11 +60,10 @@ def environment(out: str) -> dict[str, str]:
             'PYTHONPATH': os.path.join(ROOT, 'bindings', 'python')}
 
 
-def built(names: list[str], out: str, env: dict[str, str]) -> dict[str, list[str]]:
+def built(programs: dict[str, Program], out: str, env: dict[str, str]) -> dict[str, list[str]]:
     """The commands of the programs that can be built here."""
     commands = {}
-    for name in names:
-        tool, build, run = PROGRAMS[name]
+    for name, (tool, build, run) in programs.items():
         if shutil.which(tool) is None:
             print(f'left out: {name}, there is no {tool}')
             continue
@@ -124,7 +124,7 @@ def main() -> None:
     os.makedirs(options.dir, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=os.path.abspath(options.dir)) as out:
         env = environment(out)
-        commands = built(names, out, env)
+        commands = built({name: PROGRAMS[name] for name in names}, out, env)
         for _ in range(options.rounds):
             with cluster.Cluster(3, out) as servers:
                 env['RAFTCS_ENDPOINTS'] = servers.endpoints

@@ -293,7 +293,8 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
     value.is_null() ? put_nil(out) : append_typed(out, type.parts[0], value, path);
   } else if (type.kind == ValueKind::list && value.is_array()) {
     append_count(out, false, value.size());
-    for (const Json& item : value) append_typed(out, type.parts[0], item, path + "[]");
+    const std::string item_path = path + "[]";
+    for (const Json& item : value) append_typed(out, type.parts[0], item, item_path);
   } else if (type.kind == ValueKind::map && value.is_object()) {
     append_count(out, true, value.size());
     for (const auto& entry : value.items()) {
@@ -336,6 +337,9 @@ void append_json(std::string& out, const ValueType& type, const Json& value) {
   if (type.format == "json" && value.is_string() &&
       Json::accept(value.get_ref<const std::string&>()))
     return void(out += value.get_ref<const std::string&>());
+  // Each dump() builds a serializer, which would be most of the cost of a long list.
+  if (value.is_number_unsigned()) return void(out += std::to_string(value.get<uint64_t>()));
+  if (value.is_number_integer()) return void(out += std::to_string(value.get<int64_t>()));
   const auto plain = [](const Json& any) {
     return any.dump(-1, ' ', false, Json::error_handler_t::replace);
   };

@@ -45,6 +45,7 @@ class TargetWriter {
  private:
   static raftcs_status_t on_step(uint64_t user_data, int32_t step, const void* data, size_t size,
                                  uint64_t total_bytes) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the C API passes user data as a number
     auto& self = *reinterpret_cast<TargetWriter*>(user_data);
     try {
       if (self.take(step, {static_cast<const char*>(data), size}, total_bytes)) return RAFTCS_OK;

@@ -45,7 +45,8 @@ void update_engine_view(const NodeState& node, Replicas& replicas, EngineView* e
   if (engine->fence == nullptr) engine->fence = replicas.read_fence(engine->num);
   const Backlog::Item* const waiting = replica->backlog().next();
   engine->executed = waiting != nullptr ? waiting->entry.index.prev() : node.applied;
-  if (waiting == nullptr) engine->log_time = node.applied_time;
+  // Another member may have shown the time of any entry up to `executed`, also of other services.
+  engine->log_time = waiting != nullptr ? waiting->entry.time : node.applied_time;
   engine->logged = replica->logged_replies();
 }
 

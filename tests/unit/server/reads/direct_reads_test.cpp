@@ -257,6 +257,22 @@ TEST_F(TimeOfDay, AnIdleServiceIsAtMostASecondBehind) {
   EXPECT_LE(now_ms() - read(follower_).unix_ms, 1'100);
 }
 
+TEST_F(TimeOfDay, AReadOfALaggingInstanceHasTheTimeOfItsMinimumIndex) {
+  c().slow_aparts(follower_, 10 * kNsPerSecond);
+  write();  // the follower executes this at once, and then pauses
+  c().run(3 * kNsPerSecond);
+  const int64_t shown_ms = read(leader_).unix_ms;
+  server::DirectRead bounded = kStale;
+  bounded.bounds.min_index = view(leader_).applied;
+  write();
+  // The follower's first view has both that index and the command after it.
+  const server::EnginesView& lagging = view(follower_);
+  ASSERT_LT(lagging.engines.at("engine").executed, lagging.applied);
+  Ran ran;
+  ASSERT_EQ(begin(follower_, bounded, &ran), RAFTCS_OK);
+  EXPECT_GE(ran.reading.unix_ms, shown_ms);
+}
+
 TEST_F(TimeOfDay, TD_01_ACommandWaitsUntilTheNewLeaderKnowsTheTime) {
   views_.clear();
   for (uint64_t id = 1; id <= 3; ++id) c().kill(id);

@@ -14,6 +14,8 @@ constexpr std::string_view kFatalCallPrefix = "crashed-";
 constexpr std::chrono::seconds kSuspectPatience{10};  // another service's suspect may hang
 
 constexpr char kCheckpointNoteName[] = "running-checkpoint";
+// For calls without an entry. By default, systemd gives up after five starts.
+constexpr uint32_t kLongCallCrashesMax = 4;
 
 bool is_refused_for_good(std::string_view function) {
   return rsm::can_be_skipped(function) || function == "digest";
@@ -40,7 +42,8 @@ Status CrashGuard::begins(const rsm::CallPlace& place) {
            code_->version,
            code_->mark};
   if (is_fatal(last_))
-    return has_entry ? crash_refusal(last_) : crash_refusal("this member is restarted");
+    return has_entry ? crash_refusal(last_)
+                     : crash_refusal(kLongCallCrashesMax, "this member is restarted");
   isolate_if_suspect(last_);
   note_->begins(last_);
   return Status::ok();
@@ -85,13 +88,13 @@ bool CrashGuard::take_fatal_call(const std::string& name,
   *note = std::make_shared<storage::CallNote>(fs_, path);
   if (const std::string text = crash_report(**note); !text.empty())
     types_.host()->log(types_.host(), RAFTCS_LOG_WARNING, text.data(), text.size());
-  if ((*note)->ends() < kProcessCrashesMax) return false;
+  const bool is_for_good = is_refused_for_good((*note)->ended_in().function);
+  if ((*note)->ends() < (is_for_good ? kProcessCrashesMax : kLongCallCrashesMax)) return false;
   const storage::NotedCall& last = fatal_.emplace_back((*note)->ended_in());
   const std::string kept =
       std::string(kFatalCallPrefix) + to_string(last.entry) + "-" + last.function;
   // If this fails, the note still has the call until the service passes it.
-  if ((is_refused_for_good(last.function) ? fs_.rename(path, where_.path(kept)) : fs_.remove(path))
-          .is_ok())
+  if ((is_for_good ? fs_.rename(path, where_.path(kept)) : fs_.remove(path)).is_ok())
     *note = std::make_shared<storage::CallNote>(fs_, path);
   return true;
 }

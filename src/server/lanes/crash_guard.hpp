@@ -4,7 +4,7 @@
 // A command, timer or hook in which the process exits twice in a row is refused until the code
 // changes, so the replica halts and the node stays up. A digest is omitted instead.
 // Starting an instance and taking a checkpoint can take long, and so kills hit them more often.
-// They are refused only until the next restart.
+// They are refused only after four exits in a row, and only until the next restart.
 //
 // Threads: the service's worker thread.
 #pragma once

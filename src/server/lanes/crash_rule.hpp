@@ -33,14 +33,15 @@ inline std::string crash_report(const storage::CallNote& note) {
          ": unless it was killed, the plugin crashed it";
 }
 
-inline Status crash_refusal(const std::string& until) {
+inline Status crash_refusal(uint32_t crashes, const std::string& until) {
   return {RAFTCS_ERR_PLUGIN_FAILED,
-          "the process crashed " + std::to_string(kProcessCrashesMax) +
+          "the process crashed " + std::to_string(crashes) +
               " times in a row while it ran, so it is not run again until " + until};
 }
 
 inline Status crash_refusal(const storage::NotedCall& call) {
-  return crash_refusal((call.file.empty() ? "the plugin" : call.file) + " is replaced or touched");
+  return crash_refusal(kProcessCrashesMax,
+                       (call.file.empty() ? "the plugin" : call.file) + " is replaced or touched");
 }
 
 }  // namespace raftcs::server

@@ -74,7 +74,8 @@ class Crashes(BuggyTest):
 
 
 class CrashesOutsideCommands(BuggyTest):
-    def check(self, service, function, place):
+    def kill_in(self, service, function, times):
+        """Returns the file that makes the function send SIGKILL to its node."""
         cluster = self.start(1, *IN_PROCESS, f'services.concurrent.folder={self.subfolder()}')
         node = cluster.servers[1]
         client = cluster.connect()
@@ -82,13 +83,26 @@ class CrashesOutsideCommands(BuggyTest):
         node.kill()
         bug = (self.folder if service == 'buggy' else self.other) / function
         bug.touch()
-        for _ in range(2):
+        for _ in range(times):
             node.launch()
             wait_until(lambda: cluster.cli('snapshot') and not node.running(), 'a crash')
-        node.start()
+        return bug
+
+    def check_kills(self, service, function):
+        self.kill_in(service, function, 2).unlink()
+        node = self.cluster.servers[1].start()
+        self.assertEqual(self.cluster.connect().submit(service, b'add').data, b'2')
+        self.cluster.must('snapshot')
+        self.cluster.must('status', '--check')
+        self.assertNotIn('not run again', node.text())
+
+    def check(self, service, function, place):
+        bug = self.kill_in(service, function, 4)
+        cluster = self.cluster
+        node = cluster.servers[1].start()
         wait_until(lambda: cluster.cli('snapshot') and 'until this member is restarted' in node.text(),
                    'the refusal')
-        node.says(f'was running {place}, 2 times in a row')
+        node.says(f'was running {place}, 4 times in a row')
         cluster.must('kv', 'put', 'other', 'services work')
         bug.unlink()
         node.kill()
@@ -109,6 +123,12 @@ class CrashesOutsideCommands(BuggyTest):
 
     def test_concurrent_checkpoint(self):
         self.check('concurrent', 'write', 'a checkpoint')
+
+    def test_two_kills_during_the_start_do_not_halt_the_service(self):
+        self.check_kills('buggy', 'begin')
+
+    def test_two_kills_during_checkpoints_do_not_stop_them(self):
+        self.check_kills('concurrent', 'write')
 
 
 class LargeReplies(BuggyTest):

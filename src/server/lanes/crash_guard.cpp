@@ -21,7 +21,25 @@ bool is_refused_for_good(std::string_view function) {
   return rsm::can_be_skipped(function) || function == "digest";
 }
 
+// A crash is counted for every service that is in a call. Those calls are repeated one at a time,
+// so that a second crash is counted only for its cause. A crash ends all nodes of the process, so
+// they share the mutex.
+std::unique_lock<std::timed_mutex> await_other_suspects() {
+  static std::timed_mutex one_suspect;
+  return {one_suspect, kSuspectPatience};
+}
+
 }  // namespace
+
+Status CheckpointWatch::run(const std::function<Status()>& write) const {
+  if (note == nullptr) return write();
+  std::unique_lock<std::timed_mutex> suspect;
+  if (note->ends() != 0) suspect = await_other_suspects();
+  note->begins(call);
+  Status status = write();
+  note->idle();
+  return status;
+}
 
 Status CrashGuard::begins(const rsm::CallPlace& place) {
   if (next_ != nullptr) RCS_TRY(next_->begins(place));
@@ -107,16 +125,12 @@ bool CrashGuard::is_fatal(const storage::NotedCall& call) const {
   });
 }
 
-// A crash is counted for every service that is in a call. Those calls are repeated one at a time,
-// so that a second crash is counted only for its cause. A crash ends all nodes of the process, so
-// they share the mutex.
 void CrashGuard::isolate_if_suspect(const storage::NotedCall& call) {
-  static std::timed_mutex one_suspect;
   if (note_->ends() == 0 || !call.same_place(note_->ended_in())) {
     suspect_ = {};
   } else if (suspect_.mutex() == nullptr) {
     note_->idle();
-    suspect_ = std::unique_lock(one_suspect, kSuspectPatience);
+    suspect_ = await_other_suspects();
   }
 }
 

@@ -26,6 +26,8 @@ namespace raftcs::server {
 struct CheckpointWatch {                    // for the thread that writes a checkpoint
   std::shared_ptr<storage::CallNote> note;  // null: a crash would not be the node's
   storage::NotedCall call;
+
+  Status run(const std::function<Status()>& write) const;
 };
 
 class CrashGuard final : public rsm::CallRecord {

@@ -403,9 +403,8 @@ bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
   const auto write = [this, open = checkpoint_, begun_as,
                       watch = crash_guard_ ? crash_guard_->checkpoint_watch() : CheckpointWatch()] {
     CheckpointWritten written = begun_as;
-    if (watch.note) watch.note->begins(watch.call);
-    written.status = open->write(&written, [this] { return is_cancelled(); });
-    if (watch.note) watch.note->idle();
+    const auto is_unwanted = [this] { return is_cancelled(); };
+    written.status = watch.run([&] { return open->write(&written, is_unwanted); });
     return written;
   };
   out->checkpoint = {service_, write};

@@ -103,6 +103,8 @@ class CrashesOutsideCommands(BuggyTest):
         wait_until(lambda: cluster.cli('snapshot') and 'until this member is restarted' in node.text(),
                    'the refusal')
         node.says(f'was running {place}, 4 times in a row')
+        innocent, = {'buggy', 'concurrent'} - {service}
+        self.assertNotRegex(node.text(), f"exited while service '{innocent}' .* times in a row")
         cluster.must('kv', 'put', 'other', 'services work')
         bug.unlink()
         node.kill()

@@ -137,6 +137,7 @@ Status DirectoryCopy::read_local(uint64_t* budget_bytes) {
       *budget_bytes -= std::min(*budget_bytes, kLocalFileBytes);
       RCS_ASSIGN(opened, fs_.open(path, sys::OpenMode::read));
       source_ = std::move(opened);
+      if (!is_copy) source_->bypass_cache();  // the cache may hide what scrubbing has found
       RCS_ASSIGN(found, source_->size());
       if (found != size) return Status(RAFTCS_ERR_CORRUPT, path + " has another size");
     }

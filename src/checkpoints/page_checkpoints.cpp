@@ -43,6 +43,7 @@ class PageReceiver final : public CheckpointReceiver {
     // An interrupted merge may have overwritten pages of a checkpoint before the member's own.
     is_complete_ = plan_.keep != 0 && plan_.index >= plan_.keep && !plan_.doubts && is_here();
     if (is_complete_) return Status::ok();
+    if (plan_.doubts) drop_cache();
     if (!plan_.own_digest) return begin_copy();
     auto own = Store::open_to_read(fs_, where_, {plan_.keep, 0});
     if (own && (*own)->digest() == *plan_.own_digest) {
@@ -100,6 +101,14 @@ class PageReceiver final : public CheckpointReceiver {
   bool is_here() const {
     const auto store = Store::open_to_read(fs_, where_, {plan_.index, 0});
     return store && list_of(**store).digest == list_.digest;
+  }
+  // The cache may hide what scrubbing has found. Reads that bypass it would fetch single pages.
+  void drop_cache() const {
+    const auto names = where_.list(fs_);
+    if (!names) return;
+    for (const std::string& name : *names)
+      if (const auto file = fs_.open(where_.path(name), sys::OpenMode::read))
+        (void)(*file)->drop_cache();
   }
   Status begin_copy() {
     repair_.reset();

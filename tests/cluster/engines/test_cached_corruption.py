@@ -20,7 +20,7 @@ FIBMAP, FIGETBSZ = 1, 2
 
 class ClusterOnImage(TreeCluster):
     def data(self, node):
-        return os.path.join(self.folder, 'disk', 'node')
+        return os.path.join(self.folder, 'disk', 'node') if node == 1 else super().data(node)
 
 
 class CachedCorruption(StoreTest):
@@ -47,17 +47,36 @@ class CachedCorruption(StoreTest):
                           ask(FIBMAP, offset // block_bytes) * block_bytes + offset % block_bytes)
         self.c.servers[1].says('scrubbing found')
 
+    def create_database(self):
+        shutil.copy(os.path.join(support.BUILD, 'plugins-out', 'sql.so'), self.c.plugins)
+        self.c.must('service', 'create', 'db', 'org.raftcs.sql')
+        self.c.must('sql', '--service', 'db', 'CREATE TABLE t AS SELECT zeroblob(100000) || 1')
+
+    def await_repair(self):
+        """The node is unhealthy until scrubbing reads the right byte from the disk."""
+        support.wait_until(lambda: self.c.status(1)['health'] == 'ok', 'the repair')
+
     def test_a_file_of_an_engine(self):
         (self.c.directory() / 'table').write_bytes(os.urandom(100_000))
         self.c.checkpoint()
         self.corrupt('files-*/checkpoint-*/files/table', 99_999)
 
+    def test_a_file_of_an_engine_is_repaired(self):
+        (self.c.directory() / 'table').write_bytes(os.urandom(100_000))
+        self.c.join()
+        self.corrupt('files-*/checkpoint-*/files/table', 99_999)
+        self.await_repair()
+
     def test_a_state_file(self):
-        shutil.copy(os.path.join(support.BUILD, 'plugins-out', 'sql.so'), self.c.plugins)
-        self.c.must('service', 'create', 'db', 'org.raftcs.sql')
-        self.c.must('sql', '--service', 'db', 'CREATE TABLE t AS SELECT zeroblob(100000) || 1')
+        self.create_database()
         self.c.checkpoint()
         self.corrupt('files-*-layer-*', 100)
+
+    def test_a_state_file_is_repaired(self):
+        self.create_database()
+        self.c.join()
+        self.corrupt('files-*-layer-*', 100, is_mapped=False)
+        self.await_repair()
 
     def test_the_segment_that_is_written_to(self):
         for _ in range(40):

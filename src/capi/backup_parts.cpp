@@ -53,6 +53,8 @@ Status BackupClient::open(const raftcs_client_t* like) {
   raftcs_error_t* error = nullptr;
   raftcs_status_t code = raftcs_queue_create(nullptr, &queue_);
   if (code == RAFTCS_OK) code = copy_settings(like, &config);
+  if (code == RAFTCS_OK)  // the caller's limit may be below the parts in flight
+    code = raftcs_config_set(config, "client.request.outstanding_max", "1000", nullptr);
   if (code == RAFTCS_OK) code = raftcs_client_create(config, queue_, 0, &client_, &error);
   raftcs_config_destroy(config);
   const std::unique_ptr<raftcs_error> owned(error);

@@ -23,6 +23,8 @@ int main(int argc, char** argv) {
   if (argc != 3 || !(file = fopen(path = argv[2], "wb"))) return 2;
   raftcs_status_t status = raftcs_config_create(&config);
   if (status == RAFTCS_OK) status = raftcs_config_set(config, "client.endpoints", argv[1], NULL);
+  if (status == RAFTCS_OK) /* which limits only the program's own calls */
+    status = raftcs_config_set(config, "client.request.outstanding_max", "1", NULL);
   if (status == RAFTCS_OK) status = raftcs_client_create(config, NULL, 0, &client, NULL);
   if (status == RAFTCS_OK) status = raftcs_client_backup(client, NULL, on_step, 0, NULL);
   raftcs_client_destroy(client);

@@ -132,7 +132,7 @@ func declare[S, A, R any](t *Type[S], name, kind string,
 	if typeOf[R]() != typeOf[None]() {
 		m.Result = values.Describe(typeOf[R]())
 	}
-	m.arguments, m.result = values.NewCodec(m.argsType), values.NewCodec(typeOf[R]())
+	m.arguments, m.result = values.NewStructCodec(m.argsType), values.NewCodec(typeOf[R]())
 	m.run = func(state any, ctx *Context, args any) (any, error) {
 		return run(state.(*S), ctx, args.(A))
 	}

@@ -106,7 +106,8 @@ func declareTableMethod[A, R any](s *TableService, name, kind string,
 	s.methods = append(s.methods, added)
 	described := methodDescription{Name: name, Kind: kind, Result: resultType}
 	return Method[A, R]{declared: &method{methodDescription: described, table: added,
-		arguments: values.NewCodec(typeOf[A]()), result: added.result}, service: defaultService(s.ID)}
+		arguments: values.NewStructCodec(typeOf[A]()), result: added.result},
+		service: defaultService(s.ID)}
 }
 
 func (s *TableService) methodsAndHooks() []*tableMethod {

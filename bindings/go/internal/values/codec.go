@@ -37,14 +37,19 @@ func NewCodec(t reflect.Type) *Codec {
 	case t.Kind() == reflect.Slice && !isBytes(t):
 		return &Codec{kind: reflect.Slice, item: NewCodec(t.Elem())}
 	case t.Kind() == reflect.Struct:
-		c := &Codec{kind: reflect.Struct, isTuple: format == "tuple"}
-		for _, field := range Fields(t) {
-			c.fields = append(c.fields, fieldCodec{NewCodec(field.Type), field.Name,
-				msgpack.AppendShortestText(nil, field.Name), field.Index[0]})
-		}
-		return c
+		return NewStructCodec(t)
 	}
 	return &Codec{}
+}
+
+// NewStructCodec converts a struct by its fields, even a value type such as Date.
+func NewStructCodec(t reflect.Type) *Codec {
+	c := &Codec{kind: reflect.Struct, isTuple: formatOf(t) == "tuple"}
+	for _, field := range Fields(t) {
+		c.fields = append(c.fields, fieldCodec{NewCodec(field.Type), field.Name,
+			msgpack.AppendShortestText(nil, field.Name), field.Index[0]})
+	}
+	return c
 }
 
 // Append encodes a key or a row. Equal values give equal bytes. Unless dropped is nil, it gets a
@@ -63,7 +68,7 @@ func (c *Codec) AppendResult(out []byte, v reflect.Value) ([]byte, error) {
 	return e.out, e.err
 }
 
-// EncodeCall writes the call of a method. The codec is that of the struct of its arguments.
+// EncodeCall writes the call of a method. The codec is the NewStructCodec of its arguments.
 func (c *Codec) EncodeCall(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
 	e := encoder{hasFormats: hasFormats, depth: 1}
 	e.checkJSON = func(v reflect.Value, _ *[]string) error {

@@ -66,6 +66,14 @@ func TestACallHasTheBytesOfTheGeneralEncoder(t *testing.T) {
 	}
 }
 
+func TestTheFieldsOfAValueTypeCanBeArguments(t *testing.T) {
+	day := reflect.ValueOf(Date{1, 2, 3})
+	call, err := NewStructCodec(day.Type()).EncodeCall("m", day, true)
+	if want := []byte{0x94, 0xa1, 'm', 1, 2, 3}; err != nil || !bytes.Equal(call, want) {
+		t.Fatalf("got %x, %v; want %x", call, err, want)
+	}
+}
+
 func compareResults[T any](t *testing.T, data []byte) {
 	var got, want T
 	err := NewCodec(reflect.TypeOf(got)).DecodeResult(data, reflect.ValueOf(&got).Elem())

@@ -274,7 +274,10 @@ enum raftcs_sql_mode {
    * transaction, COMMIT and ROLLBACK do nothing. But after a failed COMMIT, another one sends the
    * transaction again or fails: it never succeeds without those changes. Within a transaction,
    * BEGIN IMMEDIATE takes the write lock for the rest of it. */
-  RAFTCS_SQL_MODE_IMPLICIT = 3
+  RAFTCS_SQL_MODE_IMPLICIT = 3,
+  /* As ATOMIC, but outside a transaction a large result may begin with a part of one row. The next
+   * part can conflict, so fetch it as soon as the program may want more than that row. */
+  RAFTCS_SQL_MODE_PEEK = 4
 };
 
 /* `options` may be NULL. */

@@ -97,7 +97,7 @@ raftcs_status_t raftcs_sql_protocol_run_with(raftcs_sql_protocol_t* protocol,
   return capi::guard([&]() -> raftcs_status_t {
     if (const auto bad = capi::check_handle(protocol)) return bad;
     if (!capi::is_bytes(statements, len)) return RAFTCS_ERR_INVALID_ARGUMENT;
-    if (mode < 0 || mode > RAFTCS_SQL_MODE_IMPLICIT) return RAFTCS_ERR_UNSUPPORTED;
+    if (mode < 0 || mode > RAFTCS_SQL_MODE_PEEK) return RAFTCS_ERR_UNSUPPORTED;
     return capi::give(*protocol,
                       protocol->connection.run(Bytes::borrow(statements, len), capi::sql_moment(),
                                                static_cast<raftcs_sql_mode>(mode)),

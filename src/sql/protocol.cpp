@@ -16,9 +16,9 @@ constexpr size_t kRunStatementsMax = 65'536;
 constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
 constexpr size_t kOpenMax = 1'024;  // maximum size of open_
-// A large result begins with so many rows, because the program may want no more. They are few, so
-// that a program that reads on soon asks for the rest, while the member still has that state.
-constexpr int64_t kFirstRows = 10;
+// In MODE_PEEK, a large result begins with so many rows. A program that reads on must soon ask for
+// the rest, while the member still has that state.
+constexpr int64_t kFirstRows = 1;
 constexpr size_t kShortQueryBytesMax = 16 << 10;  // longer ones are not worth sending twice
 
 template <class F>
@@ -125,7 +125,7 @@ std::optional<Turn> Protocol::refusal(const Answer& answer, size_t own) const {
 Turn Protocol::run(const Bytes& statements, const Moment& now, raftcs_sql_mode mode) {
   if (then_ != nullptr) return refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
   now_ = now;
-  mode_ = mode;
+  mode_ = mode == RAFTCS_SQL_MODE_PEEK && transaction_ ? RAFTCS_SQL_MODE_ATOMIC : mode;
   std::vector<Asked> asked;
   wire::MsgpackIn in(statements);
   for (uint32_t left = in.read_array("statements"); left > 0 && !in.failed(); --left) {
@@ -286,8 +286,8 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   }
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
   run_.statements = out.take();
-  if (only_reads && asked.size() == 1 && !asked[0].statement.is_several &&
-      run_.statements.size() <= kShortQueryBytesMax)
+  if (mode_ == RAFTCS_SQL_MODE_PEEK && only_reads && asked.size() == 1 &&
+      !asked[0].statement.is_several && run_.statements.size() <= kShortQueryBytesMax)
     run_.from = Message().array(2).number(kFirstRows).number(0).take();
   if (only_reads) return send(RAFTCS_SQL_NEXT_QUERY, payload(run_), &Protocol::ran);
   run_.at.seed &= UINT32_MAX;  // the log index already makes a command's random numbers unique

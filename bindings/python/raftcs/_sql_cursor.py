@@ -6,7 +6,9 @@ that it has met the end. That is all that a transaction is held to when it commi
 from __future__ import annotations
 
 import sqlite3
-from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar
+from contextlib import suppress
+from typing import Any, Callable, Generic, List, NoReturn, Optional, Tuple, TypeVar
+from weakref import ref
 
 from ._base import BaseClient
 from ._sql_ffi import SQL_SAW_CHANGES, SQL_SAW_END, SQL_SAW_LAST_ID
@@ -44,6 +46,7 @@ class BaseConnection:
     NotSupportedError = sqlite3.NotSupportedError
 
     _client: Optional[BaseClient] = None
+    _peek: Optional[Tuple[ref[BaseCursor[Any]], Result]] = None  # of the last statement
 
     def __init__(self, service: str, timeout: Optional[float], detect_types: int,
                  isolation_level: Optional[str], lock_timeout: Optional[float],
@@ -71,6 +74,18 @@ class BaseConnection:
 
     def _flush(self) -> None:
         """Gets the results of statements that were to wait for the next one."""
+
+    def _end_peek(self) -> Talk[None]:
+        """Loads more of the last result, before another statement can change its rows."""
+        if self._peek is None:
+            return
+        cursor, result = self._peek[0](), self._peek[1]
+        self._peek = None
+        if cursor is None or cursor._result is not result:
+            self._session.abandon(result)
+        elif cursor._is_peek():
+            with suppress(sqlite3.Error):  # that cursor's next fetch tries again, and reports it
+                yield from cursor._load()
 
     @property
     def row_factory(self) -> RowFactory:
@@ -124,6 +139,7 @@ class BaseConnection:
 class BaseCursor(Generic[Owner]):
     """The result of a statement, and how far it has been read."""
 
+    _result: Optional[Result] = None
     _is_converting = False  # an adapter, a converter or a generator of parameters is running
 
     def __init__(self, connection: Owner) -> None:
@@ -136,7 +152,7 @@ class BaseCursor(Generic[Owner]):
         self.arraysize = 1
         self.row_factory = connection.row_factory
         self.description: Optional[Description] = None
-        self._result: Optional[Result] = None
+        self._result = None
         self._at = 0  # in the rows that are here
         self._is_at_end = False
         self._reader = Reader()
@@ -169,7 +185,11 @@ class BaseCursor(Generic[Owner]):
         self._begin(sql)
         session = self.connection._session
         before = session.last_id
-        result = yield from session.execute(sql, self._convert(plain, parameters, sql), name)
+        values = self._convert(plain, parameters, sql)
+        yield from self.connection._end_peek()
+        result = yield from session.execute(sql, values, name)
+        if result.peeked:
+            self.connection._peek = ref(self), result
         self._id_of = result
         self._last_id = before if session.last_id else 0
         self._show(result)
@@ -178,6 +198,7 @@ class BaseCursor(Generic[Owner]):
 
     def _execute_many(self, sql: str, many: Any, name: Optional[str]) -> Talk[None]:
         self._begin(sql)
+        yield from self.connection._end_peek()
         values = (plain(each, sql) for each in many)
 
         def take() -> Optional[Plain]:
@@ -186,6 +207,11 @@ class BaseCursor(Generic[Owner]):
         self._result = yield from self.connection._session.execute_many(
             sql, iter(lambda: self._convert(take), None), name)
         self._register([self._result, self._id_of] if self._id_of else [self._result])
+
+    def _execute_script(self, script: str, name: Optional[str]) -> Talk[None]:
+        self._begin(script)
+        yield from self.connection._end_peek()
+        yield from self.connection._session.execute_script(script, name)
 
     def _register(self, results: List[Result]) -> None:
         session = self.connection._session
@@ -250,14 +276,24 @@ class BaseCursor(Generic[Owner]):
         return (self._result is not None and self._result.more is not None
                 and self._at == len(self._result.rows))
 
-    def _load(self) -> Talk[None]:
-        """The next part of a large result."""
-        assert self._result is not None
-        yield from self.connection._session.next_part(self._result)
-        self._show(self._result)
+    def _is_peek(self) -> bool:
+        """Is only the first part here? It is meant for a single fetchone()."""
+        return self._result is not None and self._result.peeked is not None
 
-    def _show(self, result: Result) -> None:
-        self._result, self._at = result, 0
+    def _load(self) -> Talk[None]:
+        """The next part of a large result, unless another task has loaded it meanwhile."""
+        result, session = self._result, self.connection._session
+        if result is not None and result.peeked is not None:
+            yield from session.add_second_part(result, result.peeked)
+            if self._result is result:
+                self._show(result, self._at)
+                self.description = self._reader.description
+        elif result is not None and self._is_cut():
+            yield from session.next_part(result)
+            self._show(result)
+
+    def _show(self, result: Result, at: int = 0) -> None:
+        self._result, self._at = result, at
         self._reader = Reader(result.columns, self.connection.detect_types, result.is_utf8)
 
     def _rest(self, limit: Optional[int]) -> List[Any]:

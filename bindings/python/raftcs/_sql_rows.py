@@ -29,6 +29,7 @@ class Result:
     last_id = 0
     has_id = False  # a last_id of 0 means the row 0
     more: Optional[List[int]] = None  # where the next part begins
+    peeked: Optional[bytes] = None  # the packed statement, while only the first part is here
     is_utf8 = True
     writes = False
     waits = False  # the statement is deferred

@@ -8,7 +8,7 @@ from weakref import WeakKeyDictionary
 
 from . import _ffi, _sql_ffi as ffi, msgpack
 from ._base import name_of_part
-from ._sql_errors import BUSY, ServiceError
+from ._sql_errors import BUSY, Conflict, ServiceError
 from ._sql_protocol import Protocol, Talk
 from ._sql_rows import Result
 from ._sql_text import Statement, statement_of, statements
@@ -138,6 +138,9 @@ class Session:
             result = Result(self._turn.result, len(all_values))
             result.waits = True
             self._deferred.append(result)
+        elif statement.kind == ffi.SQL_KIND_QUERY and not self.in_transaction:
+            result = yield from self._run(batch, mode=ffi.SQL_MODE_PEEK)
+            result.peeked = batch if result.more else None
         else:
             try:
                 result = yield from self._run(batch, name)
@@ -190,6 +193,26 @@ class Session:
         result.before += len(result.rows)
         result.read(data, 0)
         result.last_id = last_id
+
+    def add_second_part(self, result: Result, batch: bytes) -> Talk[None]:
+        """Extends the rows of a peek. If its state is gone and none was fetched, it runs again."""
+        first, last_id = result.rows, result.last_id
+        try:
+            data = yield from self._protocol.more(result.number)
+        except Conflict:
+            if result.fetched or self.in_transaction:
+                raise
+            data = yield from self._protocol.run(batch, ffi.SQL_MODE_ATOMIC)
+            if result.fetched:  # by another task or thread
+                raise
+            self.abandon(result)
+            first, result.number = (), self._turn.result
+        result.read(data, 0)
+        result.rows, result.last_id, result.peeked = [*first, *result.rows], last_id, None
+
+    def abandon(self, result: Result) -> None:
+        """Nobody will ask for its next part."""
+        self._protocol.saw(result.number, 0, ffi.SQL_SAW_ENOUGH)
 
     # ---- what the program has read
 

@@ -73,8 +73,7 @@ class AsyncCursor(BaseCursor["AsyncConnection"]):
 
     async def executescript(self, script: str, *, name: Optional[str] = None) -> "AsyncCursor":
         """Runs several statements without parameters; see Cursor.executescript."""
-        self._begin(script)
-        await self.connection._talk(self.connection._session.execute_script(script, name))
+        await self.connection._talk(self._execute_script(script, name))
         return self
 
     async def fetchone(self) -> Any:
@@ -94,6 +93,8 @@ class AsyncCursor(BaseCursor["AsyncConnection"]):
 
     async def _fetch(self, limit: Optional[int]) -> List[Any]:
         self._check()
+        if self._is_peek():
+            await self.connection._talk(self._load())
         rows = self._rest(limit)
         while self._is_cut() and (limit is None or len(rows) < limit):
             await self.connection._talk(self._load())
@@ -108,6 +109,9 @@ class AsyncCursor(BaseCursor["AsyncConnection"]):
         return self
 
     async def __anext__(self) -> Any:
+        if self._is_peek():
+            self._check()
+            await self.connection._talk(self._load())
         row = await self.fetchone()
         if row is None and self._has_ended():
             raise StopAsyncIteration

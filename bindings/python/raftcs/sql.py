@@ -96,8 +96,8 @@ class Cursor(BaseCursor["Connection"]):
     def executescript(self, script: str, *, name: Optional[str] = None) -> "Cursor":
         """Runs several statements without parameters. Those that are not between BEGIN and COMMIT
         take effect together, too. For `name` see execute."""
-        self._begin(script)
-        self.connection._talk(self.connection._session.execute_script(script, name))
+        self._check()
+        self.connection._talk(self._execute_script(script, name))
         return self
 
     def fetchone(self) -> Any:
@@ -117,6 +117,8 @@ class Cursor(BaseCursor["Connection"]):
 
     def _fetch(self, limit: Optional[int]) -> List[Any]:
         self._check()
+        if self._is_peek():
+            self.connection._talk(self._load())
         rows = self._rest(limit)
         while self._is_cut() and (limit is None or len(rows) < limit):
             self.connection._talk(self._load())
@@ -133,6 +135,9 @@ class Cursor(BaseCursor["Connection"]):
         return self
 
     def __next__(self) -> Any:
+        if self._is_peek():
+            self._check()
+            self.connection._talk(self._load())
         row = self.fetchone()
         if row is None and self._has_ended():
             raise StopIteration

@@ -22,6 +22,17 @@ class Counting(sql.Connection):
         return reply
 
 
+class Viewless(sql.Connection):
+    """Names a state that the member does not have, as after a leader change."""
+
+    def _send(self, ask):
+        message = msgpack.unpack(ask.payload)
+        if message[0] == "run" and message[2] and message[2][1]:
+            message[2][0] = 1 << 31
+            ask = ask._replace(payload=msgpack.pack(message))
+        return super()._send(ask)
+
+
 class Work(OneServer, unittest.TestCase):
     def setUp(self):
         self.other = self.connect(isolation_level=None)
@@ -104,6 +115,35 @@ class Work(OneServer, unittest.TestCase):
             self.assertLess(db.reply_bytes, 1_000)
             self.other.execute("delete from log where id = ?", [first])
             self.assertEqual([row[0] for row in cursor], list(range(first + 1, 5_001)))
+
+    def test_a_large_result_needs_no_kept_state_while_its_rows_change(self):
+        todo = "select id from log where text = 'todo'"
+        done = "update log set text = '' where id = ?"
+        self.other.execute(NUMBERS.format(5_000) + " insert into log(text) select 'todo' from n")
+        db = Viewless(self.client, self.other.service, isolation_level=None)
+
+        def expect_rows_from(first, rows, writer):
+            ids = []
+            for found, in rows:
+                ids.append(found)
+                if found == first:
+                    writer.execute(done, [found])
+            self.assertEqual(ids, list(range(first, 5_001)))
+
+        expect_rows_from(1, db.execute(todo), self.other)
+        expect_rows_from(2, iter(db.execute(todo).fetchone, None), db)
+        unread = db.execute(todo)
+        self.other.execute(done, [3])
+        self.assertEqual(unread.fetchall(), [(i,) for i in range(4, 5_001)])
+
+    def test_the_next_statement_does_not_load_an_abandoned_result(self):
+        self.other.execute(NUMBERS.format(5_000) + " insert into log(text) select 'a' from n")
+        db = self.counting(begins=False)
+        db.execute("select * from log").fetchone()
+        cursor = db.execute("select * from log")
+        cursor.execute("select * from log").close()
+        db.execute(READ)
+        self.assertLess(db.reply_bytes, 1_000)
 
 
 if __name__ == "__main__":

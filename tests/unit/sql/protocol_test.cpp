@@ -46,7 +46,7 @@ struct Talk : testing::Test {
 TEST_F(Talk, AReadOnlyStatementIsSentAsAQuery) {
   const Turn turn = run("select 1;");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_QUERY);
-  EXPECT_EQ(shown(turn.data), "['run',[['select 1',[]]],[10,0],5,7]");
+  EXPECT_EQ(shown(turn.data), "['run',[['select 1',[]]],nil,5,7]");
   const Turn end = reply(0, [](Message& out) {
     out.array(1).array(4).array(1).array(2).text("1").nil().array(1).array(1).number(1).number(0);
     out.number(0);
@@ -54,6 +54,12 @@ TEST_F(Talk, AReadOnlyStatementIsSentAsAQuery) {
   EXPECT_EQ(end.next, RAFTCS_SQL_NEXT_DONE);
   EXPECT_EQ(end.count, 1u);
   EXPECT_EQ(shown(end.data), "[[['1',nil]],[[1]],0,0]");
+}
+
+TEST_F(Talk, APeekAsksForAShortFirstPart) {
+  const Bytes select = Message().array(1).array(2).text("select 1").array(0).take();
+  EXPECT_EQ(shown(protocol.run(select, now, RAFTCS_SQL_MODE_PEEK).data),
+            "['run',[['select 1',[]]],[1,0],5,7]");
 }
 
 TEST_F(Talk, ALargeResultInATransactionIsAskedForInParts) {
@@ -108,7 +114,7 @@ TEST_F(Talk, AConnectionKeepsItsSettingsAndItsLastId) {
   EXPECT_EQ(shown(end.data), "[[],[],1,42]");
   EXPECT_EQ(shown(run("select LAST_insert_rowid()").data),
             "['run',[['pragma foreign_keys = off'],['PRAGMA last_insert_rowid = 42'],"
-            "['select LAST_insert_rowid()',[]]],[10,0],5,7]");
+            "['select LAST_insert_rowid()',[]]],nil,5,7]");
 }
 
 TEST_F(Talk, TheIdempotencyFingerprintIgnoresConnectionSettings) {

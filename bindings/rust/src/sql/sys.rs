@@ -40,6 +40,7 @@ pub const SQL_MODE_ATOMIC: i32 = 0;
 pub const SQL_MODE_PARTIAL: i32 = 1;
 pub const SQL_MODE_DEFERRED: i32 = 2;
 pub const SQL_MODE_IMPLICIT: i32 = 3;
+pub const SQL_MODE_PEEK: i32 = 4;
 pub const SQL_FOLLOWER_COMMAND: i32 = 1;
 pub const SQL_FOLLOWER_QUERY: i32 = 2;
 pub const SQL_FOLLOWER_NEWS: i32 = 3;

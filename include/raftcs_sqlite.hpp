@@ -179,6 +179,7 @@ class Sqlite {
   void release() {
     const SqliteUtcScope utc;
     has_ended_ = has_last_row_ = false;
+    note_rollback();
     if (sqlite3_get_autocommit(db_) == 0) control(rollback_);
     renew();
   }
@@ -490,6 +491,7 @@ class Sqlite {
       start(begin);
       f();
       const int64_t total = sqlite3_total_changes64(db_);
+      if (is_query_) note_rollback();
       control(end);
       commit_changes_ = sqlite3_total_changes64(db_) - total;
     } catch (...) {
@@ -523,6 +525,10 @@ class Sqlite {
     has_settings_ = true;
     if (sqlite3_stricmp(name, "foreign_keys") == 0)
       sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, value != 0 ? 1 : 0, nullptr);
+  }
+  // The caller may have cached statements for a schema change that is about to be undone.
+  void note_rollback() {
+    if (sqlite3_txn_state(db_, "main") == SQLITE_TXN_WRITE) must_renew_ = true;
   }
   void renew() {
     if (std::exchange(has_settings_, false)) defaults();

@@ -298,6 +298,17 @@ TEST_F(SqlSteps, ATransactionLeavesNothingInItsConnection) {
   }
 }
 
+TEST_F(SqlSteps, AnUndoneSchemaChangeLeavesNoStatementBehind) {
+  const std::string all = "select * from t";
+  const std::string fresh = go_on({{all}}, 0);
+  go_on({{"alter table t add column extra"}, {all}}, 0);
+  EXPECT_EQ(go_on({{all}}, 0), fresh);
+
+  const std::string asked = db.ask({all});
+  EXPECT_NE(db.ask({"alter table t add column extra", all}).find("extra"), std::string::npos);
+  EXPECT_EQ(db.ask({all}), asked) << "after a query";
+}
+
 TEST_F(SqlSteps, RowIdsAreReservedTemporarily) {  // kOwnedNs, kOwnersMax
   const std::string add = "insert into t(n) values (99)";
   const auto number = [&](int64_t seed) {

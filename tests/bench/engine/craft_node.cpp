@@ -59,7 +59,7 @@ void open_store(const char* plugin) {
 // This process is the only proposer, so each entry acknowledges one of its puts.
 int apply(raft_fsm*, const raft_buffer* entry, void** result) {
   const raftcs_command_t command{0, 0, entry->base, entry->len};
-  const raftcs_apply_batch_t batch{sizeof batch, sizeof command, 1, 1, 0, &command};
+  const raftcs_apply_batch_t batch{sizeof batch, sizeof command, 1, 1, 0, &command, 0};
   raftcs_sink_t sink{};
   sink.reply = [](const raftcs_sink_t*, uint32_t, int32_t code, const void*,
                   size_t) -> raftcs_status_t {

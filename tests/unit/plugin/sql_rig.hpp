@@ -164,7 +164,7 @@ class Machine {
   Answer apply(const std::string& command) {
     Answer answer;
     const raftcs_command_t one{++index, session, command.data(), command.size()};
-    const raftcs_apply_batch_t batch{sizeof batch, sizeof one, 1, apply_version, time_ns, &one};
+    const raftcs_apply_batch_t batch{sizeof batch, sizeof one, 1, apply_version, time_ns, &one, 0};
     const raftcs_sink_t sink = sink_to(&answer);
     if (const raftcs_status_t s = type_->apply(machine_, &batch, &sink); s != RAFTCS_OK)
       answer.app_code = s;
@@ -179,8 +179,8 @@ class Machine {
     for (const std::string& one : commands) all.push_back({index, session, one.data(), one.size()});
     for (size_t at = 0; at < all.size(); at += most) {
       const auto count = static_cast<uint32_t>(std::min(most, all.size() - at));
-      const raftcs_apply_batch_t batch{sizeof batch,  sizeof all[0], count,
-                                       apply_version, time_ns,       &all[at]};
+      const raftcs_apply_batch_t batch{sizeof batch, sizeof all[0], count, apply_version,
+                                       time_ns,      &all[at],      0};
       const raftcs_sink_t sink = sink_to(&answers[at]);
       if (const raftcs_status_t s = type_->apply(machine_, &batch, &sink); s != RAFTCS_OK)
         answers[at].app_code = s;

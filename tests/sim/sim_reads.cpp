@@ -63,6 +63,7 @@ SimReads::Request SimReads::draw_request() {
                                                         : names[random_.below(names.size())]};
   const Index committed = committed_at(cluster_.now_);
   const uint64_t kind = random_.below(6);
+  if (kind <= 3) request.min_unix_ms = latest_unix_ms_;
   if (kind < 3) {
     request.is_stale = false;
     request.must_see = committed;
@@ -105,7 +106,9 @@ void SimReads::add_barrier(SimNode& n, const Request& request) {
     if (status == RAFTCS_ERR_TIMED_OUT) cluster_.hit("a barrier timed out");
     if (status != RAFTCS_OK) return;
     cluster_.hit(n.node->serving() ? "a barrier ended on a leader" : "a barrier ended elsewhere");
-    const Request bounded{request.service, true, {.min_index = index}, request.must_see};
+    Request bounded = request;
+    bounded.is_stale = true;
+    bounded.bounds = {.min_index = index};
     later(n, [this, &n, bounded] { begin(n, bounded); });
   };
   Board& board = boards_[n.id];
@@ -177,7 +180,9 @@ void SimReads::check(SimNode& n, const Request& request, const Seen& seen,
   if (reading.commands < cluster_.model_.commands_through(seen.service, request.must_see))
     cluster_.fail(who + " lacks a command up to index " + to_string(request.must_see));
   if (reading.commands < earlier.commands) cluster_.fail(who + " saw an earlier state");
-  if (reading.unix_ms < earlier.unix_ms) cluster_.fail(who + " saw an earlier time of day");
+  if (reading.unix_ms < std::max(earlier.unix_ms, request.min_unix_ms))
+    cluster_.fail(who + " saw an earlier time of day");
+  latest_unix_ms_ = std::max(latest_unix_ms_, reading.unix_ms);
   if (reading.unix_ms > true_unix_ms(cluster_.now_) + kTimeErrorMaxMs)
     cluster_.fail(who + " saw a time of day that is ahead");
   if (reading.unix_ms != 0) cluster_.hit("a direct read saw the time of day");

@@ -43,6 +43,7 @@ class SimReads {
     bool is_stale = true;
     server::ReadBounds bounds{};
     Index must_see{};
+    int64_t min_unix_ms = 0;
   };
   struct Seen {
     ServiceNum service;
@@ -64,7 +65,8 @@ class SimReads {
   std::map<NodeId, Board> boards_;
   std::map<Mono, Index> commits_;
   std::vector<Seen> history_;
-  size_t pending_ = 0;  // of check_progress()
+  int64_t latest_unix_ms_ = 0;  // that a read on any node has seen
+  size_t pending_ = 0;          // of check_progress()
 };
 
 }  // namespace raftcs::sim

@@ -100,8 +100,8 @@ class CrashesOutsideCommands(BuggyTest):
         bug = self.kill_in(service, function, 4)
         cluster = self.cluster
         node = cluster.servers[1].start()
-        wait_until(lambda: cluster.cli('snapshot') and 'until this member is restarted' in node.text(),
-                   'the refusal')
+        refusal = 'until this member is restarted'
+        wait_until(lambda: cluster.cli('snapshot') and refusal in node.text(), 'the refusal')
         node.says(f'was running {place}, 4 times in a row')
         innocent, = {'buggy', 'concurrent'} - {service}
         self.assertNotRegex(node.text(), f"exited while service '{innocent}' .* times in a row")

@@ -89,9 +89,10 @@ int upgrade_service(const Context& context, const Upgrade& request) {
     print_json(answer, request.dry_run ? After::kAsking : After::kDoing);
     return kDone;
   }
-  const std::string text = changes && request.dry_run
-                               ? "service " + request.name + " would" + is_final
-                               : describe_upgrade(answer);
+  std::string text = describe_upgrade(answer);
+  if (request.dry_run && (changes || plan.value("new_capabilities", false)))
+    text = "service " + request.name + " would" +
+           (changes ? is_final : " get the capabilities of its plugin");
   std::fprintf(stderr, "%s\n", text.c_str());
   return kDone;
 }

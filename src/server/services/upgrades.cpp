@@ -129,6 +129,7 @@ void Upgrades::answer(const Call& call, const Status& status, uint32_t version, 
                    {"from", wish.service.apply_version},
                    {"version", version},
                    {"index", index.value},
+                   {"new_capabilities", capabilities_to_record(node_, wish.service).has_value()},
                    {"members", offers_json(wish.offers)}};
   clients_.answer(call.origin, status, text_of(reply));
 }

@@ -89,6 +89,8 @@ class OutOfProcess(unittest.TestCase):
         client = self.start('gate_plain.so')
         self.restart('gate.so')
         self.assertEqual(pass_twice(client, 'a'), [b'closed for now'] * 3)
+        plan = self.cluster.cli('service', 'upgrade', 'gate', '--dry-run')
+        self.assertIn('would get the capabilities', plan.stderr)
         self.cluster.must('service', 'upgrade', 'gate')
         self.assertEqual(pass_twice(client, 'b'), [b'closed for now', b'passed 1', b'passed 1'])
         known = state_of(client)['sessions']

@@ -87,7 +87,9 @@ void update_engines(const NodeState& node, const Freshness& freshness, Replicas&
   view->knows_services = knows_services(node);
   view->applied = node.applied;
   view->committed = node.raft.commit_index();
-  view->lease_until = node.serving() ? node.raft.lease().renew_at : Mono();
+  view->may_read_time = node.uses_time_of_day || !view->knows_services;
+  const bool may_use_lease = node.serving() && !node.awaits_time_of_day();
+  view->lease_until = may_use_lease ? node.raft.lease().renew_at : Mono();
   view->fresh_as_of = freshness.as_of();
   view->fresh = freshness.index();
 }

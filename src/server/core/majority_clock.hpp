@@ -18,6 +18,7 @@ class MajorityClock {
 
   // A new leader cannot trust its own clock yet, so timers for a time of day wait for this one.
   void await(Mono until) { awaited_until_ = until; }
+  Mono awaited_until() const { return awaited_until_; }
   bool is_awaited(Mono now) const { return !epoch_ms_ && now < awaited_until_; }
 
   std::optional<int64_t> wall_ms(Mono now) const {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,6 +30,7 @@ class Levels;
 class Liveness;
 class MemoryQuota;
 class Node;
+class Proposals;
 class ServiceChanges;
 class ServiceReplica;
 class Services;
@@ -111,6 +113,12 @@ struct FieldsOf<Liveness> {
 };
 
 template <>
+struct FieldsOf<Proposals> {
+  // On a leader, the entry that has last set the time of day. nullopt: one is yet to be proposed.
+  std::optional<Index> time_of_day_entry;
+};
+
+template <>
 struct FieldsOf<ServiceChanges> {
   ServicesByName services;
   bool services_changed = false;   // a service was dropped or renamed
@@ -190,6 +198,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<Clocks>,
                     FieldsOf<LeadershipTransfer>,
                     FieldsOf<Liveness>,
+                    FieldsOf<Proposals>,
                     FieldsOf<ServiceChanges>,
                     FieldsOf<Services>,
                     FieldsOf<Levels>,

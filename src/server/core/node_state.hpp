@@ -125,6 +125,10 @@ struct NodeState {
   // Whether this node leads, and has applied all entries of earlier leaders.
   bool is_established_leader() const;
   bool serving() const { return cluster_level >= rsm::kLevelFloor && is_established_leader(); }
+  // On a leader: the committed time of day may be as old as the last outage.
+  bool awaits_time_of_day() const {
+    return uses_time_of_day && (!time_of_day_entry || raft.commit_index() < *time_of_day_entry);
+  }
   bool may_read_as_follower() const;  // with a read index from the leader
   // Whether a new cluster is still creating this initial service. Clients may already call it.
   bool is_creating_service(const std::string& name) const {
@@ -215,6 +219,7 @@ struct NodeState {
   const uint64_t& services_made = fields_.services_made;
   const uint64_t& services_revision = fields_.services_revision;
   const bool& uses_time_of_day = fields_.uses_time_of_day;
+  const std::optional<Index>& time_of_day_entry = fields_.time_of_day_entry;
   const ServiceNameSet& first_services = fields_.first_services;
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
   const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;

@@ -84,6 +84,7 @@ void ReadBarriers::ask(Mono now, uint64_t* tickets, LocalNews* news) {
   if (now < ask_at_) return;
   ask_at_ = Mono::never();
   news->ticket = ticket_ = ++*tickets;
+  news->wants_time = news->wants_time || wants_time_;
   const Asked asked{RCS_MUTANT("DR-02-ticket") ? ticket_ - 1 : ticket_};
   for (Barrier& barrier : pending_)
     if (std::holds_alternative<Unasked>(barrier.needed)) barrier.needed = asked;
@@ -91,6 +92,7 @@ void ReadBarriers::ask(Mono now, uint64_t* tickets, LocalNews* news) {
 
 // The needed index is fixed once it is known, or a busy log would starve the barrier.
 bool ReadBarriers::try_to_end(const EnginesView& view, Barrier& barrier, Mono clock) {
+  wants_time_ = view.may_read_time;
   DirectRead read = barrier.read;
   read.service = barrier.service;
   read.type = barrier.type;

@@ -83,6 +83,7 @@ class ReadBarriers {
   uint64_t ticket_ = 0;          // the last one that was drawn
   Mono ask_at_ = Mono::never();  // the next one is due then
   Mono next_ = Mono::never();
+  bool wants_time_ = true;  // the read index must cover a current time of day
 };
 
 }  // namespace raftcs::server

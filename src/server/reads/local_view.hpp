@@ -35,6 +35,7 @@ struct EnginesView {
   std::set<std::string, std::less<>> other_services;
   uint64_t services_revision = 0;  // of those names
   bool knows_services = false;     // none is missing because this node or the cluster is starting
+  bool may_read_time = true;       // an engine may read the time of day
   Index applied, committed;
   Mono lease_until;                 // until then, `committed` is a read index
   std::optional<Mono> fresh_as_of;  // all that was committed by then is at or before `fresh`

@@ -29,4 +29,14 @@ TimeWait QueryClock::refresh() {
   return wait_ = {committed.next(), node_.now + patience_ns};
 }
 
+// Cluster time stands still in an outage, so the lag of the log does not show an old time of day.
+std::optional<TimeWait> QueryClock::refresh_time_of_day() {
+  if (RCS_MUTANT("TD-03") || !node_.uses_time_of_day || !node_.serving()) return std::nullopt;
+  const bool knows_time = proposals_.refresh_time_of_day();
+  if (!node_.awaits_time_of_day() || !node_.majority_has_space(node_.now)) return std::nullopt;
+  if (!wait_.is_over(node_)) return wait_;
+  const Mono known_at = knows_time ? node_.now : node_.majority_clock.awaited_until();
+  return wait_ = {std::nullopt, known_at + node_.options.election_timeout_ns};
+}
+
 }  // namespace raftcs::server

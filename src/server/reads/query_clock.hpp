@@ -21,6 +21,8 @@ class QueryClock {
   // Call this before the iteration's proposals leave, if queries that may read the time wait for
   // the next round. Returns what they must wait for in addition.
   TimeWait refresh();
+  // The same for services that read the time of day. nullopt: it is current, or cannot be logged.
+  std::optional<TimeWait> refresh_time_of_day();
 
  private:
   const NodeState& node_;

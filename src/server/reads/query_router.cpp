@@ -62,9 +62,11 @@ void QueryRouter::route(Connection& c, const wire::Query& m, const Bytes& user, 
   }
   item.since = now;
   item.may_move = m.may_move || m.channel != 0;
-  item.skips_clock = !is_fresh && service != node_.services.end() &&
-                     (!service->second.tables ||
-                      tables_.ignores_time(service->second.num, method_of(m.payload.view())));
+  item.skips_clock =
+      !is_fresh && service != node_.services.end() &&
+      !(node_.uses_time_of_day && service->second.has(rsm::ServiceCapabilities::kTimeOfDay)) &&
+      (!service->second.tables ||
+       tables_.ignores_time(service->second.num, method_of(m.payload.view())));
   // A decoupled service has one queue for all sessions, so the greedy ones must be shed first.
   if (item.budget && service->second.apart && item.deadline != Mono::never() &&
       sessions_.admission.service_queries().is_modest(item.budget, asker_of(item)))

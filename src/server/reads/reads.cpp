@@ -8,6 +8,10 @@
 namespace raftcs::server {
 
 void Reads::refresh_time() {
+  if (const std::optional<TimeWait> wait = clock.refresh_time_of_day()) {
+    time_wait_ = *wait;
+    return;
+  }
   if (tables_.empty()) return;
   const auto may_read_time = [this](const QueryItem& item) {
     return !item.skips_clock && tables_.find(item.service) != nullptr && item.watch.id == 0 &&

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "base/mutant.hpp"
 
@@ -57,13 +58,18 @@ void Proposals::add_command(SessionNum session, const wire::Request& m, ServiceN
 
 bool Proposals::refresh_time_of_day() {
   constexpr int64_t kDriftMaxMs = 50;
+  constexpr DurationNs kPauseMinNs = 2 * kNsPerSecond;  // an idle leader logs every second
   const MajorityClock& majority = node_.majority_clock;
   if (!node_.environment.wall_ms || majority.is_awaited(node_.now)) return false;
   const int64_t own_ms = node_.environment.wall_ms();
   const int64_t unix_ms = RCS_MUTANT("TD-02") ? own_ms : majority.timer_wall_ms(own_ms, node_.now);
   const int64_t epoch_ms = unix_ms - node_.raft.cluster_time(node_.now).ns / kNsPerMs;
-  if (epoch_ms_ && std::abs(epoch_ms - *epoch_ms_) <= kDriftMaxMs) return true;
+  const bool has_paused = node_.now - last_at_ > kPauseMinNs && !node_.awaits_time_of_day() &&
+                          node_.time_of_day_entry && node_.majority_has_space(node_.now);
+  if (epoch_ms_ && std::abs(epoch_ms - *epoch_ms_) <= kDriftMaxMs && !has_paused) return true;
   epoch_ms_ = epoch_ms;
+  node_.edit(Owner<Proposals>()).time_of_day_entry.reset();
+  batch_sets_time_of_day_ = true;
   add(rsm::SetTimeOfDay{{.epoch_ms = epoch_ms}});
   return true;
 }
@@ -79,8 +85,8 @@ void Proposals::count() {
 // memory. An oversized batch is moved instead.
 void Proposals::seal() {
   const bool is_large = batch_.size() > 2 * node_.options.batch_bytes_max;
-  sealed_.push_back(
-      {is_large ? batch_.take() : batch_.take_copy(), waiting_, admission_.take_bill()});
+  sealed_.push_back({is_large ? batch_.take() : batch_.take_copy(), waiting_,
+                     admission_.take_bill(), std::exchange(batch_sets_time_of_day_, false)});
   batch_size_ = replied_ = 0;
   waiting_ = {};
 }
@@ -112,6 +118,7 @@ void Proposals::flush(Mono now) {
     if (refusal == raft::Refusal::not_leader) return drop();
     if (refusal != raft::Refusal::none) return;  // transferring or too much uncommitted: keep
     last_at_ = now;
+    if (sealed_.front().sets_time_of_day) node_.edit(Owner<Proposals>()).time_of_day_entry = index;
     last_time_ = node_.raft.entry(index)->time;
     // Pacing can begin or end while an entry is in flight, so group commit follows every entry.
     // It must not wait for the clients of a paced one.
@@ -146,6 +153,8 @@ void Proposals::drop() {
   batch_size_ = replied_ = 0;
   waiting_ = {};
   epoch_ms_.reset();
+  batch_sets_time_of_day_ = false;
+  node_.edit(Owner<Proposals>()).time_of_day_entry.reset();
   admission_.lost();
 }
 

@@ -30,8 +30,8 @@ class Proposals {
   void add_alone(const rsm::Op& operation);       // puts the operation in its own entry
   void add_together(const std::vector<rsm::CreateService>& creations);  // in one entry
   void add_command(SessionNum session, const wire::Request& request, ServiceNum service);
-  // Adds the time of day if the log does not imply it, which is so in each new term. False: this
-  // leader does not know the time yet. Requires: rsm::kLevelTimeOfDay is in force or proposed.
+  // Adds the time of day if the log does not imply it, as in a new term or after a pause. False:
+  // this leader does not know the time yet. Requires: rsm::kLevelTimeOfDay is in force or proposed.
   bool refresh_time_of_day();
 
   bool empty() const { return batch_.empty() && sealed_.empty(); }
@@ -63,6 +63,7 @@ class Proposals {
     Bytes payload;
     Waiting waiting;
     Admission::Bill bill;
+    bool sets_time_of_day;
   };
   Mono due(Mono now) const;
   void count();
@@ -83,6 +84,7 @@ class Proposals {
   DurationNs commit_ns_ = 0;  // of the last committed entry
   LogTime last_time_;
   std::optional<int64_t> epoch_ms_;  // of the last rsm::SetTimeOfDay in this term
+  bool batch_sets_time_of_day_ = false;
   GroupCommit gathering_;
   CommitPacing pacing_;
   Mono due_at_ = Mono::never();

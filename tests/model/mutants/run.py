@@ -240,6 +240,8 @@ MUTANTS = [
            [('unit_server', '*TD_01*')], ''),
     Mutant('TD-02', "the time of day follows a leader's clock that is ahead",
            [('unit_server', '*TD_02*')], ''),
+    Mutant('TD-03', 'a read does not wait for the time of day',
+           [('unit_server', '*TD_03*')], ''),
     Mutant('SE-01', 'cached replies are not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-02', 'last activity is not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-05', 'duplicates run', [('unit_rsm', 'Commands.*')], ''),

@@ -290,6 +290,30 @@ TEST_F(TimeOfDay, TD_01_ACommandWaitsUntilTheNewLeaderKnowsTheTime) {
   EXPECT_NEAR(time_of_a_command_ms(), before_ms, 60);
 }
 
+TEST_F(TimeOfDay, TD_03_ALinearizableReadWaitsForTheTimeAfterAnOutage) {
+  views_.clear();
+  for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
+  c().run(60 * kNsPerSecond);
+  c().wall_ahead_ms[follower_] = 3'600'000;  // so the leader learns the time late
+  for (const uint64_t id : {leader_, follower_}) c().start(id);
+  const uint64_t id = leader();
+  const auto is_granted = [&](uint64_t ticket) {
+    server::LocalNews news;
+    news.ticket = ticket;
+    news.wants_time = view(id).may_read_time;
+    c().node(id).local_news(news, c().now());
+    c().run(500 * kMs);
+    view(id);
+    return views_[id].granted >= ticket;
+  };
+  c().run(500 * kMs);
+  EXPECT_FALSE(is_granted(1));
+  c().start(6 - leader_ - follower_);
+  c().run(6 * kNsPerSecond);
+  EXPECT_TRUE(is_granted(2));
+  EXPECT_NEAR(read(id).unix_ms, now_ms(), 1'100);
+}
+
 TEST_F(TimeOfDay, TD_02_AClockThatIsAheadIsOverruled) {
   c().run(11 * kNsPerSecond);
   c().wall_ahead_ms[leader_] = 3'600'000;

@@ -672,6 +672,8 @@ Status SimDisk::remove_directory(const std::string& path) {
 
 Status SimDisk::link(const std::string& from, const std::string& to) {
   RCS_TRY(enter(Call::rename, from, true));
+  if (directories_.contains(from) && find(to) == nullptr && directories_.contains(directory_of(to)))
+    return {RAFTCS_ERR_UNSUPPORTED, "linking " + from + ": it is a directory"};
   const auto it = current_.find(from);
   if (it == current_.end()) return {RAFTCS_ERR_IO, "linking " + from + ": no such file"};
   return add_name(to, it->second);

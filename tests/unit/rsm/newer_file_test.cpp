@@ -60,7 +60,8 @@ TEST(NewerFile, AServiceResumesMidEntryWithTheNewerPlugin) {
   GrownRig rig;
   EXPECT_EQ(rig.try_apply(rig.raise()).text(),
             "service 's' runs behaviour version 2 of 'org.test.grown', but the plugin on this node "
-            "offers 1 to 1; rename a file that offers it over the old one");
+            "offers 1 to 1; rename a file that offers it over the old one, or correct the "
+            "program that embeds this node");
   EXPECT_EQ(rig.lines(), "1a 1b by 1");
   rig.types.add(raftcs_sm::type_of<Grown<3>>());
   rig.apply(rig.raise());

@@ -237,7 +237,8 @@ TEST(Services, VersionsAreRaisedByTheLogOnly) {
   EXPECT_EQ(rig.lines(), "v3|started 1");
   EXPECT_EQ(rig.try_apply({RaiseVersion{ServiceNum(1), 4}}).text(),
             "service 'notes' runs behaviour version 4 of 'org.test.scribe', but the plugin on "
-            "this node offers 1 to 3; rename a file that offers it over the old one");
+            "this node offers 1 to 3; rename a file that offers it over the old one, or correct "
+            "the program that embeds this node");
   EXPECT_FALSE(rig.try_apply({CreateService{"n", "org.test.scribe", 9}}).is_ok());
 }
 

@@ -150,8 +150,9 @@ static int is_word(MDB_val word, const char* expected) {
 
 static void reply(work_t* work, const raftcs_sink_t* sink, uint32_t entry, int32_t code,
                   MDB_val data) {
-  if (work->error == 0 && sink->reply(sink, entry, code, data.mv_data, data.mv_size) != RAFTCS_OK)
-    work->error = EIO;
+  if (work->error != 0) return;
+  const raftcs_status_t status = sink->reply(sink, entry, code, data.mv_data, data.mv_size);
+  if (status != RAFTCS_OK && status != RAFTCS_ERR_TOO_LARGE) work->error = EIO;
 }
 
 static uint64_t schedule(work_t* work, int64_t at_ns, uint64_t session, MDB_val name) {

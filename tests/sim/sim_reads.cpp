@@ -39,7 +39,8 @@ void SimReads::begin_iteration(SimNode& n) {
 void SimReads::publish(SimNode& n) {
   Board& board = boards_[n.id];
   const Index committed = n.node->raft().commit_index();
-  if (committed > committed_at(cluster_.now_)) commits_[cluster_.now_] = committed;
+  // A witness can learn of a commit before its leader does, but shows it to no client.
+  if (!n.witness && committed > committed_at(cluster_.now_)) commits_[cluster_.now_] = committed;
   n.node->update_view(&board.view);
   board.barriers.step(board.view, n.clock.local(cluster_.now_),
                       n.clock.with_suspends(cluster_.now_));

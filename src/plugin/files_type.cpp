@@ -105,6 +105,7 @@ class Instance {
     struct Undo {
       Instance& of;
       bool keeps = false;
+      // NOLINTNEXTLINE(bugprone-exception-escape): std::get throws only for a valueless change.
       ~Undo() {
         if (!keeps) of.files_.note(of.store_->undo());
       }

@@ -18,7 +18,14 @@ using namespace std::chrono_literals;
 using raftcs_sm::Query;
 
 std::atomic<int> instances{0};
-std::function<void()> during_command;  // runs inside the command "hook"
+// Runs inside the command "hook". ThreadSanitizer sees no order through a socket, hence the mutex.
+std::function<void()> during_command;
+std::mutex hook_mutex;
+
+void set_hook(std::function<void()> hook) {
+  const std::lock_guard lock(hook_mutex);
+  during_command = std::move(hook);
+}
 
 struct Padding {  // so that the address of the class differs from that of its StateMachine
   virtual ~Padding() = default;
@@ -45,7 +52,9 @@ class Tally : public Padding, public raftcs_sm::DirectoryMachine {
   void checkpoint(const std::string& target) override { std::ofstream(target + "/count") << count; }
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
     answer.reply(0, std::to_string(++count));
-    if (command.data == "hook") during_command();
+    if (command.data != "hook") return;
+    const std::lock_guard lock(hook_mutex);
+    during_command();
   }
   void query(const Query&, raftcs_sm::Answer& answer) override { answer.reply(0); }
 
@@ -184,8 +193,9 @@ TEST_F(DirectRead, RefusesWhatItCannotRead) {
     EXPECT_EQ(status_of(read), RAFTCS_ERR_WRONG_THREAD);
     EXPECT_EQ(status_of([&] { add(); }), RAFTCS_ERR_WRONG_THREAD);
   });
-  during_command = [&] { EXPECT_EQ(status_of(read), RAFTCS_ERR_WRONG_THREAD); };
+  set_hook([&] { EXPECT_EQ(status_of(read), RAFTCS_ERR_WRONG_THREAD); });
   EXPECT_EQ(add("hook"), 2);
+  set_hook([] {});
 }
 
 TEST_F(DirectRead, GetsTheTimeOfDay) {
@@ -214,12 +224,12 @@ TEST_F(DirectRead, RethrowsAndReportsCorruption) {
 TEST_F(DirectRead, ACommandThatItHasSeenDecidesItsResult) {
   start(1);
   std::promise<void> begun;
-  during_command = [&, is_first = true]() mutable {
+  set_hook([&, is_first = true]() mutable {
     if (!std::exchange(is_first, false)) return;
     begun.set_value();
     release_.get_future().wait();
     throw std::runtime_error("the command fails");
-  };
+  });
   auto reply = client_->submit("tally", "hook");
   begun.get_future().wait();
   EXPECT_EQ(
@@ -231,6 +241,7 @@ TEST_F(DirectRead, ACommandThatItHasSeenDecidesItsResult) {
   };
   EXPECT_FALSE(node().try_read<Tally>("tally", release, {.stale = true}));
   EXPECT_EQ(reply.get().data(), "2");
+  set_hook([] {});
 }
 
 TEST_F(DirectRead, AHungReadDoesNotHoldUpTheNextInstance) {

@@ -64,7 +64,7 @@ class Readable {
   virtual Status read(const Read& read, const Patience& patience) = 0;
 };
 
-// What a query is told besides its data.
+// The arguments of a query, other than its data.
 struct QueryContext {
   uint32_t apply_version = 0;
   LogTime time;      // of the service's last entry

@@ -44,9 +44,10 @@ TEST(ChildProcess, ReportsItsExitCodeOrSignal) {
   EXPECT_TRUE(killed->was_killed_externally());
 }
 
+// The listing is that of ls itself, because the shell is still closing the ends of the pipe.
 TEST(ChildProcess, InheritsOnlyTheGivenDescriptor) {
   const Descriptor other(::open("/dev/zero", O_RDONLY | O_CLOEXEC));
-  const auto child = shell("ls -l /proc/$$/fd | grep -c zero; head -c 4 <&3 | wc -c");
+  const auto child = shell("ls -l /proc/self/fd | grep -c zero; head -c 4 <&3 | wc -c");
   EXPECT_EQ(output_of(*child), "0\n4\n");
 }
 

@@ -502,6 +502,11 @@ bool Node::wants_snapshot() const {
   return impl_->snapshot_.index < cut && cut <= impl_->applied_;
 }
 const Membership& Node::membership() const { return impl_->membership(); }
+const Membership& Node::membership_at(Index index) const {
+  for (auto it = impl_->configs_.rbegin(); it != impl_->configs_.rend(); ++it)
+    if (it->index <= index) return it->membership;
+  return impl_->snapshot_.membership;
+}
 uint64_t Node::membership_changes() const { return impl_->membership_changes_; }
 bool Node::disk_is_named() const {
   const Options& self = impl_->options_;

@@ -333,6 +333,7 @@ class Node {
   Index last_released(Index from, uint64_t bytes_max) const;
   bool wants_snapshot() const;  // entries that are applied must not be sent, or cannot be
   const Membership& membership() const;  // in force: the last in the log, else the snapshot's
+  const Membership& membership_at(Index index) const;  // before the snapshot: the snapshot's
   uint64_t membership_changes() const;   // another number whenever that may be another one
   // Whether the last configuration that has this node knows it by its disk. A configuration without
   // it counts only when it is known to be committed: it can still be cut.

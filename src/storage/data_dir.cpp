@@ -195,6 +195,7 @@ Result<std::unique_ptr<DataDir>> DataDir::open(sys::FileSystem& fs, const std::s
   }
   if (identity.witness) return open_witness(fs, path, identity, std::move(lock), notes);
   RCS_TRY(read_skips(fs, path).status());  // without them, the log replays to another state
+  RCS_TRY(read_skips(fs, path, kFencesName).status());
   auto dir = std::make_unique<DataDirFiles>(fs, path, options, identity, std::move(lock));
   RCS_TRY(dir->open(notes));
   return std::unique_ptr<DataDir>(std::move(dir));

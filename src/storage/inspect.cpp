@@ -189,8 +189,9 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
     } else if (name == kHealingName) {
       auto healing = read_healing(fs, path);
       if (!healing) damage(name, 0, healing.status().text());
-    } else if (name == kSkipsName) {
-      if (auto skips = read_skips(fs, path); !skips) damage(name, 0, skips.status().text());
+    } else if (name == kSkipsName || name == kFencesName) {
+      if (auto skips = read_skips(fs, path, name.c_str()); !skips)
+        damage(name, 0, skips.status().text());
     } else if (name == kReseedName) {
       findings.push_back({false, name, 0, "the node is reseeded at its next start"});
     } else if (name == kSecuredName) {

@@ -15,8 +15,8 @@ constexpr std::string_view kSkipsLabel = "0 crc32c ";
 
 }  // namespace
 
-Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
-  const std::string path = join_path(directory, kSkipsName);
+Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory, const char* name) {
+  const std::string path = join_path(directory, name);
   RCS_ASSIGN(file, read_text_file(fs, path, kSkipsLabel));
   if (file.state == TextFile::State::corrupt)
     return {RAFTCS_ERR_CORRUPT, path + ": the list of skipped calls is corrupt"};
@@ -36,10 +36,11 @@ Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
   return skips;
 }
 
-Status write_skips(sys::FileSystem& fs, const std::string& directory, const Skips& skips) {
+Status write_skips(sys::FileSystem& fs, const std::string& directory, const Skips& skips,
+                   const char* name) {
   std::string text;
   for (const auto& [index, service] : skips) text += to_string(index) + " " + service + "\n";
-  RCS_TRY(write_text_file(fs, join_path(directory, kSkipsName), text, kSkipsLabel));
+  RCS_TRY(write_text_file(fs, join_path(directory, name), text, kSkipsLabel));
   return fs.sync_directory(directory);
 }
 

@@ -31,6 +31,7 @@ class Liveness;
 class MemoryQuota;
 class Node;
 class Proposals;
+class ReadIndexes;
 class ServiceChanges;
 class ServiceReplica;
 class Services;
@@ -119,6 +120,11 @@ struct FieldsOf<Proposals> {
 };
 
 template <>
+struct FieldsOf<ReadIndexes> {
+  std::optional<Index> first_read_index;  // covers all that was committed before this node started
+};
+
+template <>
 struct FieldsOf<ServiceChanges> {
   ServicesByName services;
   bool services_changed = false;   // a service was dropped or renamed
@@ -199,6 +205,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<LeadershipTransfer>,
                     FieldsOf<Liveness>,
                     FieldsOf<Proposals>,
+                    FieldsOf<ReadIndexes>,
                     FieldsOf<ServiceChanges>,
                     FieldsOf<Services>,
                     FieldsOf<Levels>,

@@ -220,6 +220,7 @@ struct NodeState {
   const uint64_t& services_revision = fields_.services_revision;
   const bool& uses_time_of_day = fields_.uses_time_of_day;
   const std::optional<Index>& time_of_day_entry = fields_.time_of_day_entry;
+  const std::optional<Index>& first_read_index = fields_.first_read_index;
   const ServiceNameSet& first_services = fields_.first_services;
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
   const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;

@@ -431,17 +431,29 @@ void Replicas::propose_skip(ServiceNum service, Index entry) {
   deliver(service, [&](ServiceReplica& r) { r.propose_skip(entry); });
 }
 
-wire::PeerSkip::Kind Replicas::fence_reads(ServiceNum service, Index entry) {
+// The log at the start cannot tell, because a member applies entries before it has stored them.
+bool Replicas::was_committed_since_start(Index entry) const {
+  return (node_.first_read_index && entry > *node_.first_read_index) ||
+         (node_.serving() && entry > node_.view.serve_after);
+}
+
+Result<wire::PeerSkip::Kind> Replicas::fence_reads(ServiceNum service, Index entry) {
   ReadFence& fence = *read_fence(service);
   if (fence.has_passed(entry)) return wire::PeerSkip::Kind::read;
-  if (context_.log_at_start >= entry) return wire::PeerSkip::Kind::restarted;
+  if (!was_committed_since_start(entry)) return wire::PeerSkip::Kind::restarted;
   fence.raise(entry);
-  return fence.has_passed(entry) ? wire::PeerSkip::Kind::read : wire::PeerSkip::Kind::unread;
+  if (fence.has_passed(entry)) return wire::PeerSkip::Kind::read;
+  CallWatch* const calls = node_.environment.calls;
+  if (calls != nullptr && entry > calls->stored_fence(service))
+    RCS_TRY(calls->store_fence(service, entry));
+  return wire::PeerSkip::Kind::unread;
 }
 
 const std::shared_ptr<ReadFence>& Replicas::read_fence(ServiceNum service) {
   std::shared_ptr<ReadFence>& fence = read_fences_[service];
-  if (fence == nullptr) fence = std::make_shared<ReadFence>();
+  if (fence != nullptr) return fence;
+  fence = std::make_shared<ReadFence>();
+  if (const CallWatch* calls = node_.environment.calls) fence->raise(calls->stored_fence(service));
   return fence;
 }
 

@@ -83,7 +83,7 @@ class Replicas {
   // For skips.hpp.
   Status check_skip(ServiceNum service, Index entry) const;
   void propose_skip(ServiceNum service, Index entry);  // requires: serving, and check_skip()
-  wire::PeerSkip::Kind fence_reads(ServiceNum service, Index entry);
+  Result<wire::PeerSkip::Kind> fence_reads(ServiceNum service, Index entry);
   // Before query results leave: withholds those that may show a skipped command.
   void screen(std::vector<QueryDone>& queries);
 
@@ -104,6 +104,7 @@ class Replicas {
   void drop(ServiceNum service);
   void ask(std::vector<QueryItem> items);
   void retry_or_refuse(ServiceNum service, ServiceDone& done);
+  bool was_committed_since_start(Index entry) const;  // false if that is unknown
   static Index last_change(const ServiceReplica& replica, Cover cover);
 
   NodeState& node_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "raft/membership.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -320,9 +321,14 @@ void ServiceReplica::logged(const rsm::AnswersTaken& taken) {
 
 LoggedReplies ServiceReplica::logged_replies() const {
   const auto& unlogged = replies_.unlogged();
-  return {replies_.answered(), unlogged.empty()
-                                   ? backlog_.applied()
-                                   : std::min(backlog_.applied(), unlogged.front().entry.prev())};
+  const Index settled = unlogged.empty()
+                            ? backlog_.applied()
+                            : std::min(backlog_.applied(), unlogged.front().entry.prev());
+  const raft::Member* self =
+      raft::find_member(node_.raft.membership_at(node_.applied), node_.identity.node);
+  return {replies_.answered(), settled,
+          self != nullptr && !node_.is_restoring() &&
+              (self->incarnation.is_zero() || self->incarnation == node_.identity.incarnation)};
 }
 
 Status ServiceReplica::check_skip(Index entry) const {

@@ -32,6 +32,8 @@ ApplyWatch::ApplyWatch(rsm::TypeSource& types, sys::FileSystem& fs, const std::s
       history_(fs, directory, history_entries),
       trials_(fs, directory) {
   if (auto skips = storage::read_skips(fs, directory)) skips_ = std::move(*skips);
+  if (auto fences = storage::read_skips(fs, directory, storage::kFencesName))
+    fences_ = std::move(*fences);
 }
 
 std::string ApplyWatch::last_end() const { return crash_report(note_); }
@@ -84,6 +86,23 @@ Status ApplyWatch::skip(const std::string& service, Index entry, const SkipWish&
   RCS_ASSIGN(skips, storage::read_skips(fs_, directory_));
   skips.emplace(entry, service);
   return storage::write_skips(fs_, directory_, skips);
+}
+
+Index ApplyWatch::stored_fence(ServiceNum service) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [entry, number] : fences_)
+    if (number == to_string(service)) return entry;
+  return {};
+}
+
+Status ApplyWatch::store_fence(ServiceNum service, Index entry) {
+  const std::lock_guard lock(mutex_);
+  storage::Skips fences = fences_;
+  std::erase_if(fences, [&](const auto& fence) { return fence.second == to_string(service); });
+  fences.emplace(entry, to_string(service));
+  RCS_TRY(storage::write_skips(fs_, directory_, fences, storage::kFencesName));
+  fences_ = std::move(fences);
+  return Status::ok();
 }
 
 Status ApplyWatch::begins(const rsm::CallPlace& place) {

@@ -47,6 +47,8 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   std::map<std::string, DurationNs> spent() const override;
   std::string way_past() const override;
   Status skip(const std::string& service, Index entry, const SkipWish& wish) override;
+  Index stored_fence(ServiceNum service) const override;
+  Status store_fence(ServiceNum service, Index entry) override;
   bool any_on_trial() const override { return any_on_trial_; }
   void agreed_at(Index index) override;
   void agreed(uint64_t mark) override;
@@ -94,6 +96,7 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   Index halt_at_;
   mutable std::mutex mutex_;  // guards the fields below
   PluginTrials trials_;
+  storage::Skips fences_;
   storage::NotedCall now_;
   Mono began_;
   bool call_in_progress_ = false;

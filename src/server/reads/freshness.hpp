@@ -32,6 +32,7 @@ class Freshness {
   Mono clock(Mono now) const { return reading_.value_or(now); }
 
   void confirmed(Mono asked, Index index) {
+    if (!first_index_) first_index_ = index;
     if (ahead_.size() < kAheadMax) ahead_.push_back({asked, index});
   }
   void applied(Index index) {
@@ -47,7 +48,8 @@ class Freshness {
     return bounds.are_met(applied_, as_of_, now);
   }
   std::optional<Mono> as_of() const { return as_of_; }
-  Index index() const { return index_; }  // a read index for as_of()
+  Index index() const { return index_; }                             // a read index for as_of()
+  std::optional<Index> first_index() const { return first_index_; }  // applied or not
 
  private:
   static constexpr size_t kAheadMax = 1024;  // further points are dropped; new ones follow
@@ -57,6 +59,7 @@ class Freshness {
   };
   std::optional<Mono> reading_;
   Index applied_, index_;
+  std::optional<Index> first_index_;
   std::optional<Mono> as_of_;  // everything committed by this time is applied
   std::deque<Point> ahead_;    // confirmed read indexes that are not applied yet
 };

@@ -72,6 +72,7 @@ void ReadIndexes::answer_held() {
 void ReadIndexes::turn(Mono now) {
   ReadRequests& questions = reads_.questions;
   reads_.freshness.applied(node_.applied);
+  node_.edit(Owner<ReadIndexes>()).first_read_index = reads_.freshness.first_index();
   reads_.tickets.applied(node_.applied);
   if (questions.empty()) return keep_fresh(now);
   reads_.answer_here(questions.take_applied(node_.applied));

@@ -53,15 +53,25 @@ void Skips::request(const AdminOrigin& origin, const nlohmann::json& args) {
   poll_at_ = node_.now + kSkipPollNs;
   for (const NodeId peer : node_.peers_with_state())
     send(peer, {wire::PeerSkip::Kind::request, token, skip.service, skip.entry});
-  receive(node_.identity.node,
-          {replicas_.fence_reads(skip.service, skip.entry), token, skip.service, skip.entry});
+  receive(node_.identity.node, {wire::PeerSkip::Kind::request, token, skip.service, skip.entry});
+}
+
+// A member that cannot store its fence stays silent, so the skip times out.
+void Skips::answer(NodeId leader, wire::PeerSkip message) {
+  const Result<wire::PeerSkip::Kind> kind = replicas_.fence_reads(message.service, message.entry);
+  if (!kind)
+    return node_.log_line(RAFTCS_LOG_WARNING, "this member cannot consent to the skip of entry " +
+                                                  to_string(message.entry) + ": " +
+                                                  kind.status().text());
+  message.kind = *kind;
+  if (leader == node_.identity.node) return receive(leader, message);
+  send(leader, message);
 }
 
 void Skips::receive(NodeId from, const wire::PeerSkip& message) {
   using Kind = wire::PeerSkip::Kind;
   const auto [kind, token, service, entry] = message;
-  if (kind == Kind::request)
-    return send(from, {replicas_.fence_reads(service, entry), token, service, entry});
+  if (kind == Kind::request) return answer(from, message);
   Skip* skip = waiting_.find(token);
   if (skip == nullptr || skip->service != service || skip->entry != entry) return;
   std::erase(skip->awaited, from);
@@ -83,8 +93,10 @@ void Skips::finish(const AdminOrigin& origin, const Skip& skip, bool force) {
 void Skips::tick(Mono now) {
   for (const auto& [origin, skip] :
        waiting_.take_if([now](const Skip& each) { return now >= each.deadline; }))
-    clients_.answer(origin, skip.needs_force("member " + to_string(skip.awaited.front()) +
-                                             " is unreachable or runs an earlier release"));
+    clients_.answer(
+        origin,
+        skip.needs_force("member " + to_string(skip.awaited.front()) +
+                         " is unreachable, cannot write to its disk, or runs an earlier release"));
   poll_at_ = waiting_.empty() ? Mono::never() : now + kSkipPollNs;
 }
 

@@ -37,6 +37,7 @@ class Skips {
   };
   Status check(const Skip& skip, bool force) const;
   void finish(const AdminOrigin& origin, const Skip& skip, bool force);
+  void answer(NodeId leader, wire::PeerSkip message);
   void send(NodeId to, const wire::PeerSkip& message);
 
   NodeState& node_;

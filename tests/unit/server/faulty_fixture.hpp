@@ -20,7 +20,11 @@ class FaultyCluster : public MembershipTest {
   void start(uint64_t nodes = 3, const raftcs_sm_type_t* type = raftcs_sm::type_of<Counter>()) {
     buggy_.clear();
     running_ = &cluster_.emplace(
-        nodes, [](server::Options& o) { o.bounds.apart_work_bytes = kCheckpointBytes; },
+        nodes,
+        [this](server::Options& o) {
+          o.bounds.apart_work_bytes = kCheckpointBytes;
+          adjust(o);
+        },
         NodeHarness::Types{type});
     ASSERT_NE(leader(), 0u);
     c().run(kNsPerSecond);
@@ -29,6 +33,7 @@ class FaultyCluster : public MembershipTest {
     second_ = first_ % nodes + 1;
     third_ = second_ % nodes + 1;
   }
+  virtual void adjust(server::Options&) {}
   void connect() {
     client_ = std::make_unique<TestClient>(c(), leader());
     ASSERT_TRUE(client_->create(1, ++sessions_, 600'000));

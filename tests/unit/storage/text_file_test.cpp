@@ -55,5 +55,12 @@ TEST_F(TextFiles, SkipsSurviveARollback) {
   EXPECT_EQ(storage::read_skips(disk_, "/data").value(), skips);
 }
 
+TEST_F(TextFiles, FencesHaveTheFormatOfSkips) {
+  store("/data/fences", "31 2\n0 crc32c 2539842570\n");
+  EXPECT_EQ(storage::read_skips(disk_, "/data", storage::kFencesName).value(),
+            (storage::Skips{{Index(31), "2"}}));
+  EXPECT_TRUE(storage::read_skips(disk_, "/data").value().empty());
+}
+
 }  // namespace
 }  // namespace raftcs::test::TEST_FILE

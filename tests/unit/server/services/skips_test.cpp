@@ -57,6 +57,42 @@ TEST_F(Skips, NoReadSeesTheCommandWhileTheSkipIsInFlight) {
   expect_healthy({1, 2, 3}, "1");
 }
 
+// The member's log lacks the entry at the restart, so only the stored fence can tell.
+TEST_F(Skips, NoReadSeesTheCommandAfterARestart) {
+  c().hold_log(second_);
+  fail_on({first_});
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node);
+  ASSERT_TRUE(skip().is_ok());
+  c().kill(second_);
+  c().start(second_);
+  ASSERT_LT(c().node(second_).raft().last_index(), entry_);
+  c().hold_log(second_, false);
+  ASSERT_TRUE(c().run_until([&] { return c().node(second_).raft().commit_index() >= entry_; },
+                            kNsPerSecond));
+  ASSERT_EQ(c().node(second_).raft().commit_index(), entry_);
+  EXPECT_EQ(total(second_), "refused");
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node, false);
+  c().run(3 * kNsPerSecond);
+  expect_healthy({1, 2, 3}, "1");
+}
+
+TEST_F(Skips, ARestartedMemberWithoutAFenceServesUnansweredCommandsWhileIsolated) {
+  fail_on({first_});
+  c().run(500 * kMs);
+  submit();  // so the log records that the first command is committed
+  c().isolate(second_);
+  reboot(second_);
+  ASSERT_GE(c().node(second_).raft().commit_index(), entry_);
+  EXPECT_TRUE(total(second_).starts_with("100"));
+}
+
+TEST_F(Skips, NeedForceIfAMemberCannotStoreItsFence) {
+  fail_on({1, 2, 3});
+  ASSERT_TRUE(
+      c().disk(second_).make_directories(c().options(second_).data_dir + "/fences").is_ok());
+  expect_needs_force(member(second_) + " is unreachable, cannot write");
+}
+
 TEST_F(Skips, NeedForceWhileAMemberIsUnreachable) {
   fail_on({1, 2, 3});
   c().isolate(third_);
@@ -73,11 +109,45 @@ TEST_F(Skips, NeedForceAfterAMemberHasRestarted) {
   expect_needs_force(member(second_) + " has restarted");
 }
 
+TEST_F(Skips, NeedForceAfterARestartHasLostAnEntryThatWasRead) {
+  c().hold_log(second_);
+  fail_on({first_, third_});
+  ASSERT_EQ(total(second_), "1002");
+  c().kill(second_);
+  c().hold_log(second_, false);
+  c().start(second_);
+  ASSERT_LT(c().node(second_).raft().last_index(), entry_);
+  c().run(kNsPerSecond);
+  expect_needs_force(member(second_) + " has restarted");
+}
+
 TEST_F(Skips, NeedForceAfterAMemberWasRemoved) {
   fail_on({first_, third_});
   ASSERT_EQ(total(second_), "1002");
   must({one("remove", second_)});
   expect_needs_force("a change of members");
+}
+
+class SkipsAndNewMembers : public Skips {
+  void adjust(server::Options& options) override {
+    options.bounds.append_entries_max = options.bounds.inflight_appends_max = 1;
+  }
+};
+
+TEST_F(SkipsAndNewMembers, NoReadSeesTheCommandWhileAMemberCatchesUp) {
+  fail_on({first_});
+  ASSERT_TRUE(skip().is_ok());
+  c().run(3 * kNsPerSecond);
+  const uint64_t joiner = c().start_joiner();
+  c().limit_bandwidth(joiner, 20'000);
+  const json add{{"changes", {addresses(one("add", joiner), joiner)}}, {"wait", false}};
+  ASSERT_TRUE(c().admin(leader(), "member_change", add.dump()).status.is_ok());
+  ASSERT_TRUE(c().run_until([&] { return c().node(joiner).raft().commit_index() >= entry_; },
+                            5 * kNsPerSecond));
+  ASSERT_EQ(c().node(joiner).raft().commit_index(), entry_);
+  EXPECT_EQ(total(joiner), "refused");
+  c().run(3 * kNsPerSecond);
+  expect_healthy({joiner}, "1");
 }
 
 // The command "set" starts a timer that pushes to its sender, and "fail" throws.

@@ -19,7 +19,9 @@ TypeOffer read_type(MsgpackIn& in, const Limits& limits) {
   t.max = static_cast<uint32_t>(in.read_uint("max", UINT32_MAX));
   t.replaced = in.read_bool("replaced");
   if (fields > kTypeFields) t.plugin = in.read_str("plugin", limits.text_bytes_max);
-  for (uint32_t i = kTypeFields + 1; i < fields && !in.failed(); ++i) in.skip("type");
+  if (fields > kTypeFields + 1)
+    t.capabilities = static_cast<uint32_t>(in.read_uint("capabilities", UINT32_MAX));
+  for (uint32_t i = kTypeFields + 2; i < fields && !in.failed(); ++i) in.skip("type");
   return t;
 }
 
@@ -35,12 +37,14 @@ Bytes encode_peer_offers(const PeerEnvelope& envelope, const PeerOffers& offers)
   out.pack_uint64(offers.round);
   out.pack_array(static_cast<uint32_t>(offers.types.size()));
   for (const TypeOffer& t : offers.types) {
-    out.pack_array(kTypeFields + (t.plugin.empty() ? 0 : 1));
+    const bool has_plugin = t.capabilities || !t.plugin.empty();
+    out.pack_array(kTypeFields + (has_plugin ? 1 : 0) + (t.capabilities ? 1 : 0));
     pack_text(out, t.type);
     out.pack_uint32(t.min);
     out.pack_uint32(t.max);
     t.replaced ? out.pack_true() : out.pack_false();
-    if (!t.plugin.empty()) pack_text(out, t.plugin);
+    if (has_plugin) pack_text(out, t.plugin);
+    if (t.capabilities) out.pack_uint32(*t.capabilities);
   }
   fill_crc(buffer, at);
   return buffer.take(0);

@@ -6,6 +6,7 @@
 // empty. A node that does not know this frame drops it, so its offers stay unknown.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct TypeOffer {
   uint32_t min = 0, max = 0;
   bool replaced = false;  // the plugin file was replaced by one that is not loaded
   std::string plugin{};   // the plugin's version, if it names a library (plugin/library.hpp)
+  std::optional<uint32_t> capabilities{};  // their checksum; release 0.9 reports none
   bool operator==(const TypeOffer&) const = default;
 };
 struct PeerOffers {

@@ -46,6 +46,7 @@ enum class Trouble : uint8_t {
   low_memory,        // this node is near a memory limit
   slow_readers,      // scans, exports or copies keep memory that is running short
   slow_snapshot,     // applying waits for a snapshot, which would use up the memory
+  upgrade_pending,   // a service lacks a capability that its code declares
   changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,           // a decoupled or table service is unhealthy
   no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
@@ -58,7 +59,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 32;
+constexpr size_t kTroubles = 33;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

@@ -17,12 +17,13 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"table_service", Severity::warning},    {"table_quota", Severity::warning},
       {"idempotency_keys", Severity::warning}, {"reply_cache", Severity::warning},
       {"low_memory", Severity::warning},       {"slow_readers", Severity::warning},
-      {"slow_snapshot", Severity::warning},    {"changed_code", Severity::warning},
-      {"service", Severity::critical},         {"no_snapshot", Severity::warning},
-      {"no_space", Severity::critical},        {"old_members", Severity::critical},
-      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
-      {"diverged", Severity::critical},        {"stalled", Severity::critical},
-      {"halted", Severity::critical},          {"failed", Severity::critical},
+      {"slow_snapshot", Severity::warning},    {"upgrade_pending", Severity::warning},
+      {"changed_code", Severity::warning},     {"service", Severity::critical},
+      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
+      {"old_members", Severity::critical},     {"damaged", Severity::warning},
+      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
+      {"stalled", Severity::critical},         {"halted", Severity::critical},
+      {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }

@@ -66,6 +66,16 @@ std::string who_was_replaced(const MemberOffers& offers) {
   return describe_matching(offers, [](const MemberOffer& m) { return m.replaced; });
 }
 
+std::string who_declares_otherwise(const MemberOffers& offers, NodeId member) {
+  const auto own = std::ranges::find(offers, member, &MemberOffer::id);
+  std::string text;
+  if (own == offers.end() || !own->capabilities) return text;
+  for (const MemberOffer& m : offers)
+    if (m.capabilities && m.capabilities != own->capabilities)
+      text += (text.empty() ? "member " : ", member ") + to_string(m.id);
+  return text;
+}
+
 std::string who_was_not_asked(const MemberOffers& offers) {
   return describe_matching(offers, [](const MemberOffer& m) { return !m.told; });
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct MemberOffer {
   uint32_t min = 0, max = 0;  // behaviour versions; 0: it does not have the type
   bool replaced = false;      // its file was replaced, and it has the old one loaded
   std::string plugin{};       // its version, where that names a library (plugin/library.hpp)
+  std::optional<uint32_t> capabilities{};  // as in wire::TypeOffer
 
   bool has_type() const { return max != 0; }
   bool covers(uint32_t version) const { return told && version >= min && version <= max; }
@@ -38,6 +40,8 @@ std::string who_lacks(const MemberOffers& offers, uint32_t version);
 std::string who_lacks_type(const MemberOffers& offers);
 // Describes the members whose plugin file was replaced after it was loaded.
 std::string who_was_replaced(const MemberOffers& offers);
+// Lists the members whose plugins declare other capabilities than that of `member`.
+std::string who_declares_otherwise(const MemberOffers& offers, NodeId member);
 // Describes the members that have not replied. They may halt at a new service when they return.
 std::string who_was_not_asked(const MemberOffers& offers);
 // Returns the version for a new service: the highest that all members support. If a member has not

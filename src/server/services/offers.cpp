@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/crc32c.hpp"
 #include "raft/membership.hpp"
 #include "server/services/address_space.hpp"
 #include "wire/reads_codec.hpp"
@@ -27,6 +28,12 @@ bool asks_only_for(const wire::PeerOffers& request, std::string_view type) {
 bool is_listed_as_voter(const NodeState& node) {
   const raft::Member* self = raft::find_member(node.raft.membership(), node.identity.node);
   return self != nullptr && self->role == raft::MemberRole::voter;
+}
+
+uint32_t checksum_of(const rsm::ServiceCapabilities& declared) {
+  const std::string text = std::to_string(declared.flags) + " " +
+                           std::to_string(declared.retry_code) + " " + declared.retry_prefix;
+  return crc32c(0, text.data(), text.size());
 }
 
 }  // namespace
@@ -128,9 +135,12 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
 }
 
 void Offers::found(OffersFound&& found, Mono now) {
-  for (wire::TypeOffer& offer : found.types)
+  for (wire::TypeOffer& offer : found.types) {
+    if (offer.max != 0 && node_.environment.capabilities_of)
+      offer.capabilities = checksum_of(node_.environment.capabilities_of(offer.type));
     if (offer.type == kAddressSpaceOffer && node_.environment.free_address_space_bytes)
       offer.max = address_space_version(node_.environment.free_address_space_bytes());
+  }
   if (const auto asker = askers_.extract(found.token)) {
     for (wire::TypeOffer& type : found.types) {
       const std::optional<std::string> version = plugin_of ? plugin_of(type.type) : std::string();
@@ -168,6 +178,7 @@ OffersByType Offers::by_type(const Round& round) const {
             one.max = t.max;
             one.replaced = t.replaced;
             one.plugin = t.plugin;
+            one.capabilities = t.capabilities;
           }
       }
       offers.push_back(one);

@@ -108,6 +108,7 @@ void ServiceManager::tick(Mono now) {
   if (now >= levels.next()) levels.tick();
   if (now >= quota.next()) quota.tick();
   if (now >= plugin_advice.next()) plugin_advice.tick();
+  if (now >= upgrades.next()) upgrades.tick();
   if (now >= catalog.next()) catalog.tick();
   if (now >= replicas.next()) replicas.tick();
   if (now >= skips.next()) skips.tick(now);
@@ -118,7 +119,7 @@ void ServiceManager::tick(Mono now) {
 Mono ServiceManager::next() const {
   return earliest(offers.next(), levels.next(), catalog.next(), replicas.next(), skips.next(),
                   leaders_plugins.next(), transfers.next(), table_services.next(), quota.next(),
-                  plugin_advice.next());
+                  plugin_advice.next(), upgrades.next());
 }
 
 std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {

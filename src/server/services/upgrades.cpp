@@ -19,6 +19,18 @@ using nlohmann::json;
 constexpr size_t kUpgradesMax = 64;  // limits both polling and proposed calls
 constexpr DurationNs kUpgradePatienceNs = 4 * kNsPerSecond;  // for members to report their versions
 constexpr const char* kTooManyUpgrades = "too many services are being upgraded";
+constexpr DurationNs kCheckPauseNs = kNsPerSecond;  // a plugin can be reloaded at any time
+
+// Returns what the code expects and the service does not get, or null.
+const char* withheld_from(const rsm::ServiceInfo& service,
+                          const rsm::ServiceCapabilities& declared) {
+  using enum rsm::ServiceCapabilities::Flag;
+  const auto lacks = [&](auto flag) { return declared.has(flag) && !service.has(flag); };
+  if (lacks(kTimeOfDay)) return "the time of day";
+  if (service.has(kOwnSessions) && lacks(kTimers)) return "all of its timers";
+  if (service.has(kOwnSessions) && lacks(kPresence)) return "the presence of sessions";
+  return nullptr;
+}
 
 }  // namespace
 
@@ -32,7 +44,28 @@ Upgrades::Upgrades(NodeState& node, Clients& clients, Proposals& proposals, Offe
       proposed_(clients, AnsweredBy::leader, kUpgradesMax, kTooManyUpgrades,
                 {RAFTCS_ERR_DROPPED,
                  "this node is no longer the leader, and another may complete the upgrade; it is "
-                 "safe to retry"}) {}
+                 "safe to retry"}),
+      log_at_start_(node.raft.last_index()),
+      check_at_(node.environment.capabilities_of ? node.now : Mono::never()) {}
+
+void Upgrades::tick() {
+  check_at_ = node_.now + kCheckPauseNs;
+  // The replay may still come to an upgrade.
+  if (node_.applied < std::min(log_at_start_, node_.raft.last_index())) return;
+  std::string text;
+  for (const auto& [name, service] : node_.services) {
+    if (service.tables) continue;
+    const char* what = withheld_from(service, node_.environment.capabilities_of(service.type));
+    if (what == nullptr) continue;
+    text += (text.empty() ? "service '" : "; service '") + name + "' does not get " + what +
+            ", which its code on this member asks for. Once all members run this code: raftcs "
+            "service upgrade " +
+            name;
+  }
+  node_.set_warning(Trouble::upgrade_pending,
+                    text.empty() ? Status() : Status(RAFTCS_ERR_VERSION_MISMATCH, text),
+                    "no service needs an upgrade of its capabilities any more");
+}
 
 void Upgrades::upgrade(const AdminOrigin& origin, const json& args) {
   const std::string name = text_arg(args, "name");
@@ -89,12 +122,20 @@ void Upgrades::told(const Call& call) {
                                              " until newer files are loaded: " + waiting},
                   now);
   const auto capabilities = capabilities_to_record(node_, service->second);
-  if (version == now && !capabilities) return answer(call, Status::ok(), now);
+  const std::string differing = who_declares_otherwise(offers, node_.identity.node);
+  if (version == now && !capabilities && differing.empty()) return answer(call, Status::ok(), now);
   if (const std::string lacking = who_lacks(offers, version); !lacking.empty())
     return answer(call,
                   {RAFTCS_ERR_BAD_STATE, who + " stays at version " + std::to_string(now) +
                                              ": not every member has version " +
                                              std::to_string(version) + ": " + lacking},
+                  now);
+  if (!differing.empty())
+    return answer(call,
+                  {RAFTCS_ERR_BAD_STATE,
+                   who + " was not upgraded: its type declares other capabilities on " + differing +
+                       " than on the leader, member " + to_string(node_.identity.node) +
+                       ". Run the same code on all members, and try again"},
                   now);
   if (const Status ready = prepare_capabilities(capabilities, node_.cluster_level, proposals_);
       !ready.is_ok())

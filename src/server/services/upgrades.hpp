@@ -17,6 +17,9 @@ class Upgrades {
   // The verb service_upgrade. Requires: serving.
   void upgrade(const AdminOrigin& origin, const nlohmann::json& args);
   void raised(const rsm::VersionRaised& raised);
+  // Warns in health of services whose code needs a capability that the log has not recorded.
+  void tick();
+  Mono next() const { return check_at_; }
 
  private:
   struct UpgradeRequest {
@@ -34,6 +37,8 @@ class Upgrades {
   Proposals& proposals_;
   Offers& offers_;
   WaitingCalls<UpgradeRequest> asked_, proposed_;
+  const Index log_at_start_;
+  Mono check_at_;
 };
 
 }  // namespace raftcs::server

@@ -101,6 +101,18 @@ class OutOfProcess(unittest.TestCase):
             self.cluster.must('service', 'upgrade', 'gate')
             self.assertEqual(pass_twice(other, 'd'), [b'closed for now'] * 3)
 
+    def test_explain_names_a_service_that_lacks_the_time_of_day(self) -> None:
+        self.start('gate_plain.so')
+        self.restart('gate_time_of_day.so')
+
+        def explanation() -> str:
+            return ' '.join(self.cluster.cli('explain').stdout.split())
+        support.wait_until(lambda: "service 'gate' does not get the time of day" in explanation(),
+                           'the warning')
+        self.assertIn('raftcs service upgrade gate', explanation())
+        self.cluster.must('service', 'upgrade', 'gate')
+        support.wait_until(lambda: 'time of day' not in explanation(), 'the end of the warning')
+
     def test_an_offline_replay_runs_the_command_that_was_sent_again(self) -> None:
         client = self.start()
         pass_twice(client, 'k')

@@ -1,4 +1,4 @@
-// gate.cpp: a user's plugin that declares all capabilities, or with GATE_PLAIN none.
+// gate.cpp: a user's plugin that declares all capabilities, or with GATE_PLAIN only GATE_FLAGS.
 //
 // Commands: "close", "open", "pass" (refused for now while the gate is closed), "never" (refused
 // for good) and "ring" (sets a timer). Every query returns the state as JSON.
@@ -13,7 +13,8 @@ constexpr int32_t kRefused = 7;
 class Gate : public raftcs_sm::StateMachine {
  public:
 #ifdef GATE_PLAIN
-  static constexpr raftcs_sm::Type kType{.id = "org.test.gate", .timers = true};
+  static constexpr raftcs_sm::Type kType{
+      .id = "org.test.gate", .flags = GATE_FLAGS, .timers = true};
 #else
   static constexpr raftcs_sm::Type kType{.id = "org.test.gate",
                                          .flags = RAFTCS_SM_OWN_SESSIONS | RAFTCS_SM_STATUS_QUERY,

@@ -12,7 +12,8 @@ PeerOffers some_offers(size_t types = 2) {
   PeerOffers o{true, 0xfedcba9876543210u, {}};
   for (size_t i = 0; i < types; ++i)
     o.types.push_back({"org.test.t" + std::to_string(i), 2, 70'000, i % 2 == 1,
-                       i % 2 == 0 ? "" : "1.1.0 (SQLite 3.40.1)"});
+                       i % 2 == 0 ? "" : "1.1.0 (SQLite 3.40.1)",
+                       i % 3 == 0 ? std::optional<uint32_t>(i) : std::nullopt});
   return o;
 }
 
@@ -35,18 +36,19 @@ TEST(Offers, LaterFieldsAreSkipped) {
   out.pack_true();
   out.pack_uint64(7);
   out.pack_array(1);
-  out.pack_array(6);
+  out.pack_array(7);
   pack_text(out, "t");
   out.pack_uint32(1);
   out.pack_uint32(2);
   out.pack_false();
   pack_text(out, "1.0");
+  out.pack_uint32(9);
   pack_text(out, "later");
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerOffers read;
   ASSERT_TRUE(read_frame(buffer.take(0), &read));
-  EXPECT_EQ(read, (PeerOffers{true, 7, {{"t", 1, 2, false, "1.0"}}}));
+  EXPECT_EQ(read, (PeerOffers{true, 7, {{"t", 1, 2, false, "1.0", 9}}}));
 }
 
 TEST(Offers, EveryDamagedBitAndEveryCutIsRefused) {

@@ -19,6 +19,7 @@ void Members::tick(Mono now) {
   if (now >= clocks.next()) clocks.tick(now);
   if (now >= eligibility.next()) eligibility.tick(now);
   healing.tick(now);
+  if (standing.is_refused()) standing.update();  // the commit index may have passed the refusal
 }
 
 Mono Members::next() const {

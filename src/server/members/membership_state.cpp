@@ -65,7 +65,12 @@ bool Standing::refusal_is_over() const {
   if (refused_as_ == wire::ContactReason::other_cluster)
     return static_cast<bool>(node_.raft.leader());
   const raft::Member* self = node_.self();
-  if (self == nullptr || node_.raft.status().membership_index <= refused_by_) return false;
+  if (self == nullptr) return false;
+  // The frames of a former disk are rejected at this member's address, and do not concern it.
+  if (refused_as_ == wire::ContactReason::other_disk &&
+      self->incarnation == node_.identity.incarnation && node_.raft.commit_index() >= refused_by_)
+    return true;
+  if (node_.raft.status().membership_index <= refused_by_) return false;
   return self->incarnation.is_zero() || self->incarnation == node_.identity.incarnation;
 }
 

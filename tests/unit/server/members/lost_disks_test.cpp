@@ -47,6 +47,44 @@ TEST_F(MembershipTest, MB_08_AWipedNodeCountsForNothingUntilItIsAdmittedAnew) {
   EXPECT_EQ(status(lost)["state_hash"], status(lead)["state_hash"]);
 }
 
+// A frame was delayed, or the replaced machine has started again.
+TEST_F(MembershipTest, MB_08_AFrameOfItsFormerDiskLeavesAMemberHealthy) {
+  found(3);
+  bind();
+  const uint64_t lead = leader(), lost = follower();
+  wire::PeerEnvelope former{{}, NodeId(lost), NodeId(lead), {}};
+  ASSERT_TRUE(Uuid::parse(status(lost)["cluster"].get<std::string>(), &former.cluster));
+  ASSERT_TRUE(Uuid::parse(status(lost)["incarnation"].get<std::string>(), &former.incarnation));
+  lose_disks({lost});
+  must({replace(lost, lost)});
+  c().run(kNsPerSecond);
+  const auto rejected = [&] { return status(lead)["counters"]["foreign_peer_frames"]; };
+  const json before = rejected();
+  c().node(lead).peer_frame(
+      wire::encode_peer_contact(former, {"tcp://x:1", wire::ContactReason::ready, {}, ""}),
+      c().now());
+  c().run(kNsPerSecond);
+  EXPECT_GT(rejected(), before);
+  EXPECT_EQ(standing(lost), "voter");
+  EXPECT_EQ(status(lost)["health"], "ok");
+}
+
+// The rejecting member has a snapshot that is ahead of this member's log.
+TEST_F(MembershipTest, MB_08_ARejectionOfItsFormerDiskEndsWhenAMemberCatchesUp) {
+  found(3);
+  bind();
+  const uint64_t lead = leader(), member = follower();
+  wire::PeerEnvelope envelope{{}, NodeId(lead), NodeId(member), {}};
+  ASSERT_TRUE(Uuid::parse(status(lead)["cluster"].get<std::string>(), &envelope.cluster));
+  const Index ahead = c().node(lead).raft().last_index().next();
+  const wire::PeerContact rejection{"tcp://x:1", wire::ContactReason::other_disk, ahead, ""};
+  c().node(member).peer_frame(wire::encode_peer_contact(envelope, rejection), c().now());
+  ASSERT_EQ(standing(member), "refused");
+  ASSERT_TRUE(TestClient(c(), lead).create(1, 1));
+  c().run(6 * kNsPerSecond);
+  EXPECT_EQ(standing(member), "voter");
+}
+
 // The first frames of the member with the data arrive long before its refusal of the new disks.
 TEST_F(MembershipTest, WipedMembersThatNeedAllWaitForTheAnswerOfTheThird) {
   found(3);

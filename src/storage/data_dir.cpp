@@ -195,7 +195,9 @@ Result<std::unique_ptr<DataDir>> DataDir::open(sys::FileSystem& fs, const std::s
   }
   if (identity.witness) return open_witness(fs, path, identity, std::move(lock), notes);
   RCS_TRY(read_skips(fs, path).status());  // without them, the log replays to another state
-  RCS_TRY(read_skips(fs, path, kFencesName).status());
+  RCS_TRY(read_skips(fs, path, kFencesName)
+              .status()
+              .with_context("the file of read fences may be deleted unless a skip is in progress"));
   auto dir = std::make_unique<DataDirFiles>(fs, path, options, identity, std::move(lock));
   RCS_TRY(dir->open(notes));
   return std::unique_ptr<DataDir>(std::move(dir));

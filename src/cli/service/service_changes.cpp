@@ -132,11 +132,14 @@ int raise_level(const Context& context, const ChangeFlags& flags) {
   Json result = request_change(context, "level_raise", {{"dry_run", true}});
   const bool raises = result["level"] != result["from"];
   std::vector<Failure> failures;
-  std::vector<Json> upgrades;
+  std::vector<Json> services;
   // During a rolling upgrade nothing changes, so the members can still be downgraded.
-  if (raises || result["level"] >= kHighestLevel)
-    upgrades =
-        for_each_service(context, built_in_services(context), &failures, plan_built_in_upgrade);
+  if (raises || result["level"] >= kHighestLevel) services = built_in_services(context);
+  std::vector<Json> upgrades =
+      for_each_service(context, services, &failures, plan_built_in_upgrade);
+  for (const Json& service : services)
+    if (const std::string why = why_plugin_is_outdated(service); !why.empty())
+      failures.emplace_back(kFailed, why);
   std::string text = planned_changes(result, upgrades);
   const bool changes = !flags.dry_run && !text.empty();
   if (changes && !flags.yes && !is_wanted(text + ". Continue?"))

@@ -2,8 +2,8 @@
 #include "cli/service/service_upgrade.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
+#include <map>
 #include <memory>
 
 #include "cli/sql/sql_engine.hpp"
@@ -12,8 +12,11 @@
 namespace tools {
 namespace {
 
-constexpr std::array<std::string_view, 4> kBuiltInTypes{"org.raftcs.kv", "org.raftcs.sql",
-                                                        "org.raftcs.queue", "org.raftcs.counter"};
+// The built-in types, with the highest behaviour version that this release has of each.
+const std::map<std::string, uint32_t> kBuiltInVersions{{"org.raftcs.kv", 5},
+                                                       {"org.raftcs.sql", 14},
+                                                       {"org.raftcs.queue", 2},
+                                                       {"org.raftcs.counter", 2}};
 
 struct Upgrade {
   std::string name;
@@ -104,9 +107,21 @@ std::vector<Json> built_in_services(const Context& context) {
   std::vector<Json> services;
   for (const Json& service :
        parse_reply(session.admin({}, "services", Json{{"members", true}}.dump()), "services"))
-    if (std::ranges::count(kBuiltInTypes, service.value("type", "")) > 0)
-      services.push_back(service);
+    if (kBuiltInVersions.contains(service.value("type", ""))) services.push_back(service);
   return services;
+}
+
+std::string why_plugin_is_outdated(const Json& service) {
+  const uint32_t version = kBuiltInVersions.at(service.value("type", ""));
+  std::vector<std::string> outdated;
+  for (const Json& member : service.value("members", Json::array()))
+    if (member.value("max", version) < version)
+      outdated.push_back("member " + cell_of(member.at("id")));
+  if (outdated.empty()) return {};
+  return "service " + cell_of(service.at("name")) + " cannot run version " +
+         std::to_string(version) + ", because its plugin file or raftcs-plugin-host is of an " +
+         "earlier release on " + join(outdated, " and ") +
+         ". Replace it and restart there, and repeat this command";
 }
 
 Json plan_built_in_upgrade(const Context& context, const Json& service) {

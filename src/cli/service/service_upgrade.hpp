@@ -12,6 +12,9 @@ namespace tools {
 // The rows of `raftcs service list` for kv, SQL, queue and counter services.
 std::vector<Json> built_in_services(const Context& context);
 
+// Names the members that lack this release's version of such a service. Empty if there are none.
+std::string why_plugin_is_outdated(const Json& service);
+
 // Plans the upgrade to the highest version that keeps the service's SQLite, if it has one.
 Json plan_built_in_upgrade(const Context& context, const Json& service);
 

@@ -53,7 +53,7 @@ run_stage() {
       local commit simulator=build/release/tests/sim/raftcs-sim
       commit=$(git rev-parse --short=8 HEAD) && rm -f $simulator && build &&
         scripts/soak.sh $simulator "build/soak-$commit" \
-          --from $(((100 + 0x$commit % 100000) * 10000)) --minutes 100000 --processes 2 ;;
+          --from $(((100002 + 0x$commit % 100000) * 10000)) --minutes 100000 --processes 2 ;;
     volume) build && scripts/volume.sh ;;
     sql-suites) build && scripts/sql-suites.sh ;;
     packages) scripts/deps.sh full && scripts/test-platforms.sh build packages ;;

@@ -7,7 +7,7 @@
 # One STATE_DIR is of one commit: it keeps a copy of the simulator that began it, and refuses to go
 # on with another, so that no sum mixes two. Seeds go in ranges of 1000, each with all that a
 # campaign asks for; a range that was interrupted is run again from its beginning. --from says
-# where a new STATE_DIR begins (100000), --seeds after how many seeds the soak is complete (10000).
+# where a new STATE_DIR begins (1000010000), --seeds after how many it is complete (10000).
 # A failure leaves its output in STATE_DIR/failed-SEED and ends the soak with exit code 1; the next
 # call refuses to go on until that file is gone. Exit code 0: no failure so far. The report ends
 # with "complete", or with what is missing.
@@ -49,7 +49,7 @@ state=$2
 shift 2
 minutes=10
 processes=1
-from=100000
+from=1000010000
 seeds=10000
 while [ $# -gt 1 ]; do
   case $1 in

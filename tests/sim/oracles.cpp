@@ -49,10 +49,8 @@ void Cluster::check_node(SimNode& n) {
     n.asked_term = s.term;
     release_held(Release::receiver_campaigns, n.id);
   }
-  if (s.role != raft::Role::leader) {
-    n.led_term = Term();
-    return;
-  }
+  check_counted(n, s, commit_before);
+  if (s.role != raft::Role::leader) return end_leadership(n);
   if (n.wiped) return fail("a wiped node leads");
   if (n.witness) return fail("a witness leads");
   check_may_lead(n, s);
@@ -76,10 +74,8 @@ void Cluster::check_node(SimNode& n) {
   }
   if (n.led_term == s.term && s.last < n.led_last)
     fail("leader " + to_string(n.id) + " cut its own log");  // S4
-  check_counted(n, s, commit_before);
   check_match(n, s);
-  n.led_term = s.term;
-  n.led_last = s.last;
+  note_leadership(n, s);
   if (oracle_.chance(0.02)) check_leader(n, s);
   // After a disk failure the Raft state is frozen, and the node reports no such claim.
   if (s.minority_may_fail && !n.broken) check_promise(n);
@@ -222,9 +218,10 @@ void Cluster::check_pace(Index index, Term term) {
   auto before = entries_.find({index.value - 1, term.value});
   auto it = entries_.find({index.value, term.value});
   if (before == entries_.end() || it == entries_.end()) return;
-  double rate = node(NodeId(leader_of_term_[term.value])).clock.rate;
-  double most = static_cast<double>(it->second.born - before->second.born) * rate;
-  if (!jumps_ && static_cast<double>(it->second.time - before->second.time) > most + 1e6)
+  const SimNode& leader = node(NodeId(leader_of_term_[term.value]));
+  if (leader.clock_changed_at >= before->second.born) return;
+  double most = static_cast<double>(it->second.born - before->second.born) * leader.clock.rate;
+  if (static_cast<double>(it->second.time - before->second.time) > most + 1e6)
     fail("cluster time ran ahead of the leader's clock at index " + to_string(index));
 }
 

@@ -24,13 +24,18 @@ void Cluster::note_round_sent(const SimNode& n, Term term, uint64_t round) {
 
 // Requires: the frame is about to be given to n. Gives the answer in it whose effect is known: one
 // of an older term, or a refusal that answers n's last question to that peer.
-std::optional<Cluster::Answer> Cluster::note_answers(const SimNode& n, const Bytes& frame) {
+std::optional<Cluster::Answer> Cluster::note_answers(SimNode& n, const Bytes& frame) {
   wire::PeerEnvelope envelope;
   std::vector<raft::Message> messages;
   wire::DecodeError error;
   if (!wire::decode_peer_as(frame, {}, &envelope, &messages, &error)) return std::nullopt;
   for (const raft::Message& m : messages) {
     const auto* ack = std::get_if<raft::AppendResponse>(&m.body);
+    const auto* stored = std::get_if<raft::SnapshotChunkResponse>(&m.body);
+    const Index acked = ack != nullptr && ack->success           ? ack->match
+                        : stored != nullptr && stored->installed ? stored->index
+                                                                 : Index();
+    if (m.term == n.led_term) n.just_acked[m.from] = std::max(n.just_acked[m.from], acked);
     if (ack == nullptr) continue;
     // A leader cannot tell a delayed reply of a lost disk from a sign of life (seed 102331).
     SimNode& sender = node(m.from);
@@ -87,18 +92,8 @@ Mono Cluster::heard_from(const raft::Membership& members, NodeId leader, NodeId 
   return at;
 }
 
-// Who answers on a connection to n: n itself, or the leader that it passes everything on to. Null:
-// that one is down by now.
-const SimNode* Cluster::who_answers(const SimNode& n, net::ConnId conn) const {
-  const auto leader = relayed_.find(conn);
-  if (leader == relayed_.end()) return &n;
-  const SimNode& there = *nodes_[leader->second.value - 1];
-  return there.up && there.node != nullptr ? &there : nullptr;
-}
-
-// Requires: the frame is about to be given to n.
-void Cluster::note_queries(const SimNode& n, net::ConnId conn, const Bytes& frame) {
-  if (who_answers(n, conn) == nullptr) return;
+// Requires: the frame is about to be given to a node.
+void Cluster::note_queries(net::ConnId conn, const Bytes& frame) {
   wire::ClientSink messages;
   wire::DecodeError error;
   if (!wire::decode_client_frame(frame, {}, &messages, &error)) return;
@@ -106,16 +101,23 @@ void Cluster::note_queries(const SimNode& n, net::ConnId conn, const Bytes& fram
     const auto* query = std::get_if<wire::Query>(&m);
     if (query == nullptr || query->consistency != wire::Consistency::linearizable) continue;
     if (query->has_bounds()) continue;  // judged by what it sees
-    const std::array<uint64_t, 3> key = {conn, query->channel, query->correlation};
-    queries_.emplace(key, AskedRead{now_, newest_config()});
+    queries_.emplace(std::array<uint64_t, 3>{conn, query->channel, query->correlation}, now_);
   }
 }
 
-Index Cluster::newest_config() const {
-  Index newest;
-  for (const auto& n : nodes_)
-    if (n->up) newest = std::max(newest, n->node->raft_status().membership_index);
-  return newest;
+// Whether a majority has answered a round that was sent since then. It may be that of any
+// configuration with which the node has led in that time.
+bool Cluster::has_confirmed(const SimNode& leader, Mono since) const {
+  const auto has_majority = [&](const raft::Membership& members) {
+    return majority_of(members, [&](NodeId id) {
+      return id == leader.id || heard_from(members, leader.id, id) >= since;
+    });
+  };
+  for (auto it = leader.led_with.rbegin(); it != leader.led_with.rend() && it->until >= since; ++it)
+    if (has_majority(it->members)) return true;
+  // The frames of a step leave before check_node() has seen its configuration.
+  return leader.up && leader.node->raft().role() == raft::Role::leader &&
+         has_majority(leader.node->raft().membership());
 }
 
 void Cluster::check_answers(const SimNode& n, net::ConnId conn, const Bytes& frame) {
@@ -128,37 +130,27 @@ void Cluster::check_answers(const SimNode& n, net::ConnId conn, const Bytes& fra
     if (const auto* welcome = std::get_if<wire::Welcome>(&m)) {
       if (welcome->relayed_by) hit("a client reached the leader through another node");
       if (welcome->relayed_by)
-        relayed_[conn] = welcome->node;
+        relayed_.insert(conn);
       else
         relayed_.erase(conn);
     }
     const auto* answer = std::get_if<wire::QueryResponse>(&m);
     if (answer == nullptr) continue;
-    const auto it = queries_.find({conn, answer->channel, answer->correlation});
-    if (it == queries_.end()) continue;
-    const AskedRead asked = it->second;
-    queries_.erase(it);
-    const SimNode* by = who_answers(n, conn);
-    // Whom a majority is made of may be another question by now.
-    if (by == nullptr || answer->status != RAFTCS_OK || newest_config() != asked.config ||
-        by->node->raft_status().membership_index != asked.config)
-      continue;
-    if (asked.at <= leases_end_at_) {  // check_leases() is the rule for it
+    const auto asked = queries_.extract({conn, answer->channel, answer->correlation});
+    if (asked.empty() || answer->status != RAFTCS_OK) continue;
+    const Mono since = asked.mapped();
+    if (since <= leases_end_at_) {  // check_leases() is the rule for it
       hit("a read was answered during a lease");
       continue;
     }
     hit("a read was held against its round");
-    if (by->node->raft_status().role != raft::Role::leader)
+    if (n.node->raft().role() != raft::Role::leader && !relayed_.contains(conn))
       hit("a query was answered by a member that does not lead");
-    const raft::Membership& members = by->node->raft().membership();
+    else if (n.led_with.size() > 1 && std::prev(n.led_with.end(), 2)->until > since)
+      hit("a read was held against two configurations");
     // By whoever led: the node itself, or the one that it asked.
-    const bool confirmed = std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& leader) {
-      return majority_of(members, [&](NodeId id) {
-        return id == leader->id || heard_from(members, leader->id, id) >= asked.at;
-      });
-    });
-    if (!confirmed)
-      fail("node " + to_string(by->id) + " answers a read that no majority has confirmed");
+    if (std::ranges::none_of(nodes_, [&](const auto& each) { return has_confirmed(*each, since); }))
+      fail("node " + to_string(n.id) + " answers a read that no majority has confirmed");
   }
 }
 

@@ -5,11 +5,20 @@
 // these an election that went wrong is seen only when a second one of the same term, or a lost
 // entry, shows it, which takes two or three more rare things in a row.
 #include <algorithm>
+#include <utility>
 
 #include "raft/membership.hpp"
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {
+namespace {
+
+bool has_same_disk(const raft::Membership& a, const raft::Membership& b, NodeId id) {
+  const raft::Member *in_a = raft::find_member(a, id), *in_b = raft::find_member(b, id);
+  return in_a != nullptr && in_b != nullptr && in_a->incarnation == in_b->incarnation;
+}
+
+}  // namespace
 
 bool majority_of(const raft::Membership& members, const std::function<bool(NodeId)>& holds) {
   size_t voters = 0, those = 0, outgoing = 0, outgoing_those = 0;
@@ -75,34 +84,54 @@ void Cluster::check_elected(const SimNode& n, const raft::NodeStatus& s) {
 // A leader commits what a majority of each voter set stores as far as it knows, itself only what is
 // durable (CM-05, CM-07), and of its own term (CM-01). What another disk than the member's says it
 // stores does not count (S22), but for what the member said before it lost its own. Not asked when
-// a snapshot told it, or when the configuration that it counted by has changed in the same step.
+// a snapshot told it.
+//
+// A step may also change the configuration, or end the leadership, before or after the commit. The
+// leader may then have forgotten a peer that it counted, so the acknowledgements count instead.
 void Cluster::check_counted(const SimNode& n, const raft::NodeStatus& s, Index before) {
   if (s.commit <= before || n.led_term != s.term || s.snapshot >= s.commit) return;
   const raft::Entry* e = n.node->raft().entry(s.commit);
   if (e != nullptr && e->term != s.term)
     fail("leader " + to_string(n.id) + " commits index " + to_string(s.commit) +
          " of an older term by counting");
-  if (n.led_config != s.membership_index) return;
-  hit("a majority was counted again");
-  const raft::Membership& members = n.node->raft().membership();
-  const bool counted = majority_of(members, [&](NodeId id) {
-    const SimNode& member = node(id);
-    if (!names_disk(members, id, member.incarnation) && s.commit > member.lost_to) return false;
-    if (id == n.id) return s.durable >= s.commit;
-    return std::any_of(s.peers.begin(), s.peers.end(), [&](const raft::PeerProgress& p) {
-      return p.id == id && p.match >= s.commit;
+  const bool has_changed = n.led_config != s.membership_index || s.role != raft::Role::leader;
+  hit(has_changed ? "a majority was counted while the members changed"
+                  : "a majority was counted again");
+  const raft::Membership& earlier = n.led_with.back().members;
+  const auto reaches = [&](const std::map<NodeId, Index>& indexes, NodeId id) {
+    const auto it = indexes.find(id);
+    return it != indexes.end() && it->second >= s.commit;
+  };
+  const auto is_stored_by = [&](const raft::Membership& members) {
+    return majority_of(members, [&](NodeId id) {
+      const SimNode& member = node(id);
+      if (!names_disk(members, id, member.incarnation) && s.commit > member.lost_to) return false;
+      if (id == n.id) return s.durable >= s.commit;
+      if (has_changed && has_same_disk(earlier, members, id) &&
+          (reaches(n.led_match, id) || reaches(n.just_acked, id)))
+        return true;
+      return std::any_of(s.peers.begin(), s.peers.end(), [&](const raft::PeerProgress& p) {
+        return p.id == id && p.match >= s.commit;
+      });
     });
-  });
-  if (!counted)
+  };
+  // A configuration is in force before its entry can be committed.
+  if (!is_stored_by(n.node->raft().membership()) &&
+      !(s.commit < s.membership_index && is_stored_by(earlier)))
     fail("leader " + to_string(n.id) + " commits index " + to_string(s.commit) +
          " without a majority that stores it");
 }
 
-// LR-04: what a leader knows to be stored by a peer stays so while it leads, unless the members
-// change, and with them perhaps the peer's disk.
+// LR-04: what a leader knows to be stored by a peer stays so while it leads, unless the peer has
+// just become a member, or has got another disk.
 void Cluster::check_match(SimNode& n, const raft::NodeStatus& s) {
-  if (n.led_term != s.term || n.led_config != s.membership_index) n.led_match.clear();
-  n.led_config = s.membership_index;
+  if (n.led_term != s.term) {
+    n.led_match.clear();
+  } else if (n.led_config != s.membership_index) {
+    const raft::Membership& members = n.node->raft().membership();
+    for (const raft::Member& m : members.members)
+      if (!has_same_disk(n.led_with.back().members, members, m.id)) n.led_match.erase(m.id);
+  }
   for (const raft::PeerProgress& p : s.peers) {
     Index& before = n.led_match[p.id];
     if (p.match < before)
@@ -110,6 +139,22 @@ void Cluster::check_match(SimNode& n, const raft::NodeStatus& s) {
            to_string(before));
     before = p.match;
   }
+}
+
+void Cluster::note_leadership(SimNode& n, const raft::NodeStatus& s) {
+  const raft::Membership& members = n.node->raft().membership();
+  if (n.led_term != s.term || n.led_config != s.membership_index) {
+    end_leadership(n);
+    n.led_with.push_back({members});
+  }
+  n.led_term = s.term;
+  n.led_last = s.last;
+  n.led_config = s.membership_index;
+  n.just_acked.clear();
+}
+
+void Cluster::end_leadership(SimNode& n) {
+  if (std::exchange(n.led_term, Term()) != Term()) n.led_with.back().until = now_;
 }
 
 }  // namespace raftcs::sim

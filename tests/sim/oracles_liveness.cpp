@@ -23,7 +23,7 @@ constexpr DurationNs kFounderNs = 2'300 * kNsPerMs;
 constexpr DurationNs kLateMemberNs = 37 * kNsPerSecond;
 constexpr uint64_t kSmallAppendBytes = 1024;
 constexpr uint64_t kSmallApplyWindowBytes = 1024;  // a read of the log then holds one entry
-constexpr DurationNs kPacedNs = 200 * kNsPerSecond;  // a thousand reads
+constexpr DurationNs kReadPauseNs = 200 * kNsPerMs * 10 / 9;  // on the slowest of clocks
 
 }  // namespace
 
@@ -42,6 +42,7 @@ void Cluster::expect_an_end() {
                  std::any_of(nodes_.begin(), nodes_.end(), [](const auto& n) { return n->wiped; })))
     awake_at_ = std::max(awake_at_, now_ + kFounderNs);
   catching_up_ns_ = catching_up() + sending_snapshots();
+  paced_reading_ns_ = paced_reading();
   leader_at_ = Mono::never();
   settled_term_ = Term();
   stops_pending_ = static_cast<uint64_t>(
@@ -54,8 +55,7 @@ DurationNs Cluster::election_max() const {
 }
 
 DurationNs Cluster::leader_bound() const {
-  // The only voter that can win may have the lowest priority, and wait three more timeouts.
-  return (p_.priorities ? 8 : 6) * election_max() + 60 * (p_.delay_mean_ns + p_.disk_mean_ns);
+  return 6 * election_max() + 60 * (p_.delay_mean_ns + p_.disk_mean_ns);
 }
 
 // How long it takes to send who is behind what it lacks where an append is small: then each takes
@@ -96,8 +96,23 @@ DurationNs Cluster::sending_snapshots() const {
   return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns + queued_ns);
 }
 
-DurationNs Cluster::end_bound() const {
-  const DurationNs claims = p_.client_deaths ? kClaimNs : 0;
+// A member pauses between reads of its log while a decoupled service is behind. With a small
+// window, each entry that the slowest member has yet to apply takes a pause (seed 841486842).
+DurationNs Cluster::paced_reading() const {
+  if (!p_.services || p_.bounds.apply_window_bytes >= kSmallApplyWindowBytes) return 0;
+  const auto last_of = [](const auto& n) { return n->up ? n->node->raft().last_index() : Index(); };
+  const SimNode& furthest = **std::ranges::max_element(nodes_, {}, last_of);
+  if (!furthest.up) return 0;
+  const Index newest = furthest.node->raft().last_index();
+  Index oldest = newest;
+  for (const raft::Member& m : furthest.node->raft().membership().members)
+    if (const SimNode& n = node(m.id); n.up && !n.witness && n.frozen == Frozen::no)
+      oldest = std::min(oldest, n.node->info().applied);
+  return static_cast<DurationNs>(newest - oldest) * kReadPauseNs;
+}
+
+std::array<Cluster::Allowance, 6> Cluster::allowances() const {
+  const DurationNs claims = resumed_in_part_.empty() ? 0 : kClaimNs;
   // Who leads on a slow disk may have to send a snapshot, chunk by chunk (seed 1004724).
   const bool slow = std::any_of(nodes_.begin(), nodes_.end(),
                                 [](const auto& n) { return n->frozen == Frozen::slow_disk; });
@@ -116,11 +131,19 @@ DurationNs Cluster::end_bound() const {
       std::ranges::any_of(nodes_, [](const auto& n) { return n->frozen == Frozen::stands; });
   const DurationNs late_member =
       (is_bootstrapping && lacks_member) || may_lack_report ? kLateMemberNs : 0;
-  // A member pauses between reads of its log while a decoupled service is behind.
-  const bool is_paced = p_.services && p_.bounds.apply_window_bytes < kSmallApplyWindowBytes;
-  const DurationNs paced_ns = is_paced ? kPacedNs : 0;
-  return 15 * kNsPerSecond + 15 * election_max() + claims + sending + searching + catching_up_ns_ +
-         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery() + late_member + paced_ns;
+  return {{{"time for reserved ids", claims},
+           {"time for a slow disk", sending},
+           {"time for a firewall", searching},
+           {"time for small messages", catching_up_ns_},
+           {"time for a missing member", late_member},
+           {"time for paced reads", paced_reading_ns_}}};
+}
+
+DurationNs Cluster::end_bound() const {
+  DurationNs bound_ns =
+      15 * kNsPerSecond + 15 * election_max() + 300 * (p_.delay_mean_ns + p_.disk_mean_ns);
+  for (const Allowance& each : allowances()) bound_ns += each.ns;
+  return bound_ns;
 }
 
 // L1, at every event.
@@ -159,7 +182,10 @@ std::string Cluster::whom_they_follow() {
 // Called from time to time after healing.
 void Cluster::told_too_late() {
   check_operations();
-  if (now_ <= awake_at_ + end_bound()) return;
+  const DurationNs left_ns = awake_at_ + end_bound() - now_;
+  for (const Allowance& each : allowances())
+    if (left_ns < each.ns) excuse(each.cause);
+  if (left_ns >= 0) return;
   std::ostringstream why;  // L2, L3
   why << "no end " << end_bound() / kNsPerMs << " ms after healing: clients "
       << (clients_done() ? "done" : "not done") << ", operations "
@@ -177,6 +203,7 @@ std::string Cluster::describe_nodes() {
       text << " node " << n->id.value << (n->frozen != Frozen::no ? " (frozen)" : "") << " term "
            << i.term.value << " commit " << i.commit.value << " applied " << i.applied.value
            << (i.leads ? " leads" : "") << (n->node->serving() ? " and serves;" : ";");
+      if (!i.health.is_ok()) text << " its health is: " << i.health.text() << ";";
       const auto* ledger = n->types->ledger();
       if (ledger == nullptr) text << " it has no ledger;";
       if (ledger != nullptr && ledger->alarm_ns != INT64_MAX)
@@ -210,32 +237,43 @@ std::string Cluster::who_waits() {
   return text.str();
 }
 
-// All have ended what they had to do, perhaps without some who are frozen. Whatever these have
-// tried, it has not cost the others their leader again and again (L7).
+// All have ended what they had to do, perhaps without some who are frozen.
 void Cluster::phase_ended() {
   const double share = static_cast<double>(now_ - awake_at_) / static_cast<double>(end_bound());
   report_.end_share = std::max(report_.end_share, share);
+  check_terms();
+  check_bounds();
+}
+
+// L7: whatever the frozen nodes have tried, the others have not kept losing their leader.
+void Cluster::check_terms() {
   // Who campaigned on a slow disk before there was a leader is heard when its vote is written: it
   // ends that leader's term, and the election after it may be split (seed 1003457). Who cannot
   // apply hands over. Who slept while it was asked to take over does so late (seed 1402745).
-  const auto more = std::count_if(nodes_.begin(), nodes_.end(), [](const auto& n) {
+  const auto faulty = static_cast<uint64_t>(std::ranges::count_if(nodes_, [](const auto& n) {
     return n->frozen == Frozen::slow_disk || n->frozen == Frozen::stands;
-  });
+  }));
   // Where a leader is stopped in the middle of a replacement, the one that leaves may have to lead
   // until that is committed, and then somebody else does (seed 8901018).
   // Leadership also follows the reports about code, and those may be out of date (seed 100287).
-  const uint64_t asked = (p_.transfers || p_.drains || p_.churn ? 1 : 0) +
-                         (p_.code_changes ? 1 : 0) + (p_.priorities ? 1 : 0);
   // Each node that was still stopping may transfer leadership once (seed 234).
-  const uint64_t terms =
-      kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more)) + stops_pending_;
-  for (const auto& n : nodes_)
-    if (n->up && leader_at_ != Mono::never() &&
-        n->node->raft().term().value > settled_term_.value + terms)
-      fail("node " + to_string(n->id) + " is in term " + to_string(n->node->raft().term()) +
+  const std::pair<const char*, uint64_t> more[] = {
+      {"terms for a faulty member", kTermsAfterHealing * faulty},
+      {"terms for transfers", p_.transfers || p_.drains || p_.churn ? kTermsAfterHealing : 0},
+      {"terms for deployments", p_.code_changes ? kTermsAfterHealing : 0},
+      {"terms for stops", stops_pending_}};
+  uint64_t last = settled_term_.value + kTermsAfterHealing;
+  for (const auto& [cause, terms] : more) last += terms;
+  for (const auto& n : nodes_) {
+    if (!n->up || leader_at_ == Mono::never()) continue;
+    const Term term = n->node->raft().term();
+    for (const auto& [cause, terms] : more)
+      if (term.value + terms > last) excuse(cause);
+    if (term.value > last)
+      fail("node " + to_string(n->id) + " is in term " + to_string(term) +
            " and nobody was in a later one than " + to_string(settled_term_) +
            " when a leader was known");
-  check_bounds();
+  }
 }
 
 bool Cluster::clients_done() const {
@@ -284,31 +322,37 @@ void Cluster::note_needed_logs() {
     if (n->up && lowest < n->node->raft_status().snapshot) n->log_needed_at = now_;
 }
 
-// L8, S24: when all is quiet, logs have been cut, and nobody who is frozen keeps them long. (A
-// snapshot that failed is tried again after ten seconds, which may be after the end; who was
-// removed and started again may never hear what is committed (seed 1450216). A leader keeps what
-// follows the snapshot that it has sent to a peer while that peer answers.)
+// Returns null if the node has no reason to keep its log.
+const char* Cluster::cause_of_long_log(SimNode& n, const raft::NodeStatus& s) {
+  // What its lanes have in hand may be the snapshot that is due, or its end.
+  if (n.snapshot_busy || n.log_busy || n.apply_busy || n.unreported > 0)
+    return "a long log during a snapshot";
+  // A snapshot that failed is tried again after ten seconds, which may be after the end.
+  if (std::max(n.no_snapshot_until, n.disk_retry_until) > now_)
+    return "a long log after a failed snapshot";
+  // A leader keeps what follows the snapshot that it has sent to a peer while that peer answers.
+  if (std::ranges::any_of(s.peers,
+                          [&](const auto& p) { return p.recently_active && p.match < s.snapshot; }))
+    return "a long log for a lagging member";
+  // Only the leader knows who lacks the entries. A follower learns it from the next heartbeat.
+  const DurationNs news_ns =
+      &n == serving_leader() ? 0 : static_cast<DurationNs>(p_.election_ms) * kNsPerMs;
+  if (keeps_log_for_absent() && now_ - std::max(n.log_needed_at, n.started_at) <= news_ns)
+    return "a long log for an absent member";
+  return nullptr;
+}
+
+// L8, S24: when all is quiet, logs have been cut, and nobody who is frozen keeps them long. (Who
+// was removed and started again may never hear what is committed, seed 1450216.)
 void Cluster::check_bounds() {
-  if (p_.disk_full || p_.disk_errors) return;
   for (auto& n : nodes_) {
     if (!counts(*n) || !n->up || p_.snapshot_entries >= 100'000) continue;
-    raft::NodeStatus s = n->node->raft_status();
-    const bool awaited = std::any_of(s.peers.begin(), s.peers.end(), [&](const auto& p) {
-      return p.recently_active && p.match < s.snapshot;
-    });
-    if (awaited) continue;
-    if (keeps_log_for_absent()) {
-      // Only the leader knows who lacks the entries. A follower learns it from the next heartbeat.
-      const DurationNs news_ns =
-          n.get() == serving_leader() ? 0 : static_cast<DurationNs>(p_.election_ms) * kNsPerMs;
-      if (now_ - std::max(n->log_needed_at, n->started_at) <= news_ns) continue;
-    }
+    const raft::NodeStatus s = n->node->raft_status();
     const uint64_t held = s.last.value + 1 - s.first.value;
-    const uint64_t most = 2 * p_.snapshot_entries + p_.trailing_entries + 50;
-    // What its lanes have in hand may be the snapshot that is due, or its end.
-    if (n->no_snapshot_until > now_) continue;
-    if (n->snapshot_busy || n->log_busy || n->apply_busy || n->unreported > 0) continue;
-    if (held > most)
+    if (held <= 2 * p_.snapshot_entries + p_.trailing_entries + 50) continue;
+    if (const char* cause = cause_of_long_log(*n, s))
+      excuse(cause);
+    else
       fail("node " + to_string(n->id) + " keeps " + std::to_string(held) + " entries from " +
            to_string(s.first) + ", commit " + to_string(s.commit) + ", snapshot " +
            to_string(s.snapshot));

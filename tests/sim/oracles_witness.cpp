@@ -76,14 +76,16 @@ void Cluster::check_leads_with_confirmed(const SimNode& n, const raft::NodeStatu
 // WT-01, WT-04. Requires: n reports that a minority may fail. After the loss of any minority of the
 // voters, some node must be electable, and every electable node must have all committed entries.
 void Cluster::check_promise(const SimNode& n) {
-  // A leader's timeouts stand still while its machine is suspended.
+  // It notices a loss at the first heartbeat after an election timeout, on the slowest of clocks.
+  // Its timeouts stand still while its machine is suspended.
+  const DurationNs notice_ns = (n.options.election_timeout_ns + n.options.heartbeat_ns) * 10 / 9;
   for (const auto& lost : nodes_)
     if (lost->wiped && is_missed(*lost, n) &&
-        now_ > std::max(lost->lost_at, n.paused_until) + 2 * election_max())
+        now_ > std::max(lost->lost_at, n.paused_until) + notice_ns)
       return fail("leader " + to_string(n.id) + " says that a minority may fail, and node " +
                   to_string(lost->id) + " is lost already");
   // A claim that comes too early is wrong only at first, so a new one is always checked.
-  if ((n.promised && !oracle_.chance(kPromisesHeld)) || !bears_a_loss()) return;
+  if ((n.promised && !oracle_.chance(kPromisesHeld)) || promising_leader() == nullptr) return;
   hit("a promise to bear a loss was held against the disks");
   std::vector<const SimNode*> voters;
   std::map<NodeId, Left> left;

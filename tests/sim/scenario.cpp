@@ -142,7 +142,7 @@ void Scenario::jump_client(uint32_t c, DurationNs by) {
 }
 
 void Scenario::set_rate(SimNode& n, double rate) {
-  jumps_ = true;
+  n.clock_changed_at = now_;
   const Mono local = n.clock.local(now_);
   n.clock.rate = rate;
   n.clock.offset_ns += local.ns - n.clock.local(now_).ns;

@@ -132,7 +132,6 @@ void Cluster::start(SimNode& n) {
   n.ticks.clear();
   n.seen_commit = n.seen_applied = n.seen_snapshot = n.seen_durable = n.seen_config = Index();
   n.told_applied = Index();
-  n.led_term = Term();
   n.log_terms.clear();
   n.configs.clear();
   n.segment_of.clear();
@@ -191,6 +190,7 @@ void Cluster::come_back(SimNode& n) {
 }
 
 void Cluster::stop_process(SimNode& n) {
+  end_leadership(n);
   tables_.process_ended(n);
   direct_reads_.process_ended(n);
   n.end();
@@ -314,8 +314,8 @@ Report Cluster::run() {
     look_for_leader();
     if ((report_.events & 63) != 0) continue;
     done = leader_at_ != Mono::never() && clients_done() && replicas_equal() &&
-           operations_done() && (!must_bear_a_loss() || bears_a_loss()) && replicas_healthy() &&
-           tables_.unfinished().empty();
+           operations_done() && (!must_bear_a_loss() || status_allows_a_loss()) &&
+           replicas_healthy() && tables_.unfinished().empty();
     told_too_late();
     if (!done) continue;
     phase_ended();

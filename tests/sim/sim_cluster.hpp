@@ -166,6 +166,7 @@ constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Prof
 constexpr uint64_t kFirstPrioritySeed = 52'000'000;  // a million seeds with Profile::priorities
 constexpr uint64_t kFirstLeaseSeed = 53'000'000;    // a million seeds with Profile::leases
 constexpr uint64_t kFirstReadSeed = 54'000'000;     // a million seeds with Profile::direct_reads
+constexpr uint64_t kFirstMixedSeed = 1'000'000'000;  // ordinary seeds with all of these features
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

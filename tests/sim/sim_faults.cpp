@@ -195,7 +195,7 @@ void Cluster::drain(SimNode& n) {
 }
 
 void Cluster::jump_clock(SimNode& n, DurationNs by) {
-  jumps_ = true;
+  n.clock_changed_at = now_;
   hit("a clock jumped");
   note("the clock of node " + to_string(n.id) + " jumps by " + std::to_string(by / kNsPerMs) +
        " ms");

@@ -102,7 +102,11 @@ bool SimFeed::take(const client::Event& e) {
   tables::In reply(e.data.view());
   const bool is_gone = e.app_code == -RAFTCS_ERR_EVICTED;
   if (e.app_code != 0 && phase_ == Phase::following) {
+    const uint64_t feed_id = std::stoull(position_, nullptr, 16);
     if (!is_gone) cluster_.fail("the change feed refused a position that it has given");
+    if (!oracle_.may_be_gone(service().value_or(ServiceNum()), feed_id, number_))
+      cluster_.fail("the change feed had room for all changes after the gone position " +
+                    position_);
     cluster_.hit("a position in a change feed was gone");
   }
   if (e.app_code != 0)

@@ -68,7 +68,7 @@ bool Cluster::is_known(const SimNode& n) const {
 
 bool Cluster::may_lose(const SimNode& n, bool everything) const {
   if (!n.up || n.broken || n.paused_until > now_ || n.dir->healing() != nullptr) return false;
-  if (p_.witness != 0) return bears_a_loss();
+  if (p_.witness != 0) return status_allows_a_loss();
   const auto lost = std::count_if(nodes_.begin(), nodes_.end(),
                                   [](const auto& each) { return each->wiped || each->rots; });
   if (2 * (static_cast<size_t>(lost) + 1) >= nodes_.size()) return false;

@@ -77,6 +77,7 @@ constexpr const char* kSometimes[] = {
     "a leader's view was checked",
     "a log was truncated",
     "a majority was counted again",
+    "a majority was counted while the members changed",
     "a member got its vote after a snapshot",
     "a new holder took a session",
     "a new leader was cut off",
@@ -95,6 +96,7 @@ constexpr const char* kSometimes[] = {
     "a query was answered by a member that does not lead",
     "a query was answered within an age",
     "a read was held against its round",
+    "a read was held against two configurations",
     "a reply was too large",
     "a rotten disk was healed",
     "a rotten record was written anew",
@@ -206,6 +208,14 @@ constexpr const char* kSometimes[] = {
     "two snapshots of an index were compared",
 };
 
+// What it must also have met if its seeds mix in the features that have ranges of their own.
+constexpr const char* kSometimesMixed[] = {
+    "a direct read was not current",
+    "a lease outlasted an election",
+    "an engine began with a checkpoint",
+    "the best member was drained and restarted",
+};
+
 // What a campaign of 40 seeds or more must have met instead, if all of them have engines.
 constexpr const char* kSometimesWithEngines[] = {
     "a file of a checkpoint was corrupted",
@@ -253,7 +263,7 @@ constexpr const char* kSometimesWithReads[] = {
 
 struct Sum {
   Report total;
-  uint64_t seeds = 0, engine_seeds = 0, lease_seeds = 0, read_seeds = 0;
+  uint64_t seeds = 0, engine_seeds = 0, lease_seeds = 0, read_seeds = 0, mixed_seeds = 0;
   std::map<uint32_t, uint64_t> sizes;  // nodes at the beginning -> seeds
   uint64_t late = 0, last = 0;         // seeds: the slowest to have a leader, to end
   void add(const Profile& p, const Report& r) {
@@ -261,6 +271,7 @@ struct Sum {
     engine_seeds += p.engines ? 1 : 0;
     lease_seeds += p.leases ? 1 : 0;
     read_seeds += p.direct_reads ? 1 : 0;
+    mixed_seeds += p.seed >= kFirstMixedSeed ? 1 : 0;
     ++sizes[p.nodes];
     total.events += r.events;
     total.ops_applied += r.ops_applied;
@@ -322,8 +333,6 @@ struct Sum {
     return true;
   }
   bool has_met(std::span<const char* const> events) const {
-    for (const auto& [event, times] : total.hits)
-      std::printf("  %" PRIu64 " x %s\n", times, event.c_str());
     bool all = true;
     for (const char* event : events) {
       if (total.hits.contains(event)) continue;
@@ -333,18 +342,15 @@ struct Sum {
     return all;
   }
   bool enough() const {
-    if (seeds >= 40 && read_seeds == seeds) return has_met(kSometimesWithReads);
-    if (seeds >= 40 && engine_seeds == seeds) return has_met(kSometimesWithEngines);
-    if (seeds >= 40 && lease_seeds == seeds) return has_met(kSometimesWithLeases);
-    if (seeds < 50) return true;  // a replay or a look, no campaign
+    if (seeds < 40) return true;  // a replay or a look, no campaign
     for (const auto& [event, times] : total.hits)
       std::printf("  %" PRIu64 " x %s\n", times, event.c_str());
-    bool all = true;
-    for (const char* event : kSometimes)
-      if (seeds >= 500 && !total.hits.contains(event)) {
-        std::printf("never happened: %s\n", event);
-        all = false;
-      }
+    if (read_seeds == seeds) return has_met(kSometimesWithReads);
+    if (engine_seeds == seeds) return has_met(kSometimesWithEngines);
+    if (lease_seeds == seeds) return has_met(kSometimesWithLeases);
+    if (seeds < 50) return true;
+    bool all = seeds < 500 || has_met(kSometimes);
+    if (mixed_seeds >= 500) all = has_met(kSometimesMixed) && all;
     if (!all_sizes()) std::printf("not run: clusters of 2, of 4 and of 7 nodes\n");
     if (!all || !all_sizes()) return false;
     return total.ops_applied > seeds * 50 && total.leaders > seeds && total.crashes > seeds / 4 &&
@@ -491,7 +497,7 @@ int main(int argc, char** argv) {
     if (plugin != nullptr) profile.hostile = false;
     // Nor is what the ledger does.
     if (plugin != nullptr) profile.plugin_faults = profile.upgrades = profile.services = false;
-    if (plugin != nullptr) profile.engines = profile.direct_reads = false;
+    if (plugin != nullptr) profile.engines = profile.direct_reads = profile.time_of_day = false;
     if (plugin != nullptr) profile.tables = 0;
     // What the plugin is compared with has the usual limits.
     if (plugin != nullptr) profile.reply_bytes = profile.push_bytes = 0;

@@ -168,11 +168,15 @@ void Cluster::check_operations() {
     // A snapshot first waits for the checkpoints of slow services: 8 s, or 10 s during a stop.
     const DurationNs bound_ns =
         kOperationBoundNs + (asked.verb == "snapshot" ? 10 * kNsPerSecond : 0);
-    if (!n.up || n.life != asked.life || now_ <= since + bound_ns) continue;
-    if (files_wait_for_a_slow_call())
+    if (!n.up || n.life != asked.life || now_ <= since + kOperationBoundNs) continue;
+    if (now_ <= since + bound_ns) {
+      excuse("time for the checkpoints of a snapshot");
+    } else if (files_wait_for_a_slow_call()) {
+      excuse("time for a slow call");
       awake_at_ = now_;
-    else
+    } else {
       fail("a " + asked.verb + " at node " + to_string(n.id) + " does not end");
+    }
   }
   if (!p_.churn || now_ <= awake_at_ + leader_bound()) return;
   SimNode* lead = leading_node();

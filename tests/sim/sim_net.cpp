@@ -238,7 +238,7 @@ void Cluster::send_server(client::LinkId id, uint32_t c, const Bytes& frame) {
     if (!l.alive || n.life != l.life) return;
     net::ConnId conn = l.conn;
     with_node(n, l.life, [this, &n, conn, frame, sender = l.client] {
-      note_queries(n, conn, frame);
+      note_queries(conn, frame);
       n.node->client_frame(conn, frame, n.clock.local(now_), clients_[sender].key);
     });
   });

@@ -66,6 +66,7 @@ struct Left {  // of a disk, if the power went now
 struct SimNode : test::NodeProcess {
   NodeId id;
   SimClock clock;
+  Mono clock_changed_at;       // global; it jumped, or got another rate
   int64_t wall_offset_ms = 0;  // its time of day, less `clock`
 
   // The process; gone while crashed.
@@ -125,6 +126,12 @@ struct SimNode : test::NodeProcess {
   Index led_last;      // and its log ended here (S4)
   Index led_config;    // and its configuration was this one
   std::map<NodeId, Index> led_match;  // and it counted this of its peers (LR-04)
+  std::map<NodeId, Index> just_acked;  // by its peers, since it was looked at last
+  struct LedWith {
+    raft::Membership members;
+    Mono until = Mono::never();  // global
+  };
+  std::vector<LedWith> led_with;  // its configurations as a leader, over restarts
   std::map<Index, Term> log_terms;  // of this process
   std::set<Index> configs;               // those of them that are configurations
   std::map<Index, uint64_t> segment_of;  // the durable ones

@@ -190,7 +190,20 @@ bool SimPriorities::can_hand_over() const {
   return voters >= 3 && cluster_.is_undisturbed();
 }
 
+// With no trailing entries, a snapshot can drop an entry that is still on its way to a member. The
+// leader then ranks that member lower, because it may need the snapshot (seed 1877234041).
+void SimPriorities::await_log(const SimNode& leader) {
+  await("a member still needs a snapshot", cluster_.end_bound(), [&] {
+    const raft::NodeStatus status = leader.node->raft_status();
+    return std::ranges::none_of(status.peers, [&](const raft::PeerProgress& peer) {
+      const raft::Member* member = raft::find_member(members_, peer.id);
+      return member != nullptr && can_serve(*member) && peer.match.next() < status.first;
+    });
+  });
+}
+
 void SimPriorities::drain(SimNode& leader) {
+  await_log(leader);
   cluster_.note("the best member is drained");
   cluster_.ask(leader, "drain", R"({"on":true})");
   check_successor(leader, "after a drain");
@@ -198,6 +211,7 @@ void SimPriorities::drain(SimNode& leader) {
 }
 
 void SimPriorities::restart(SimNode& leader) {
+  await_log(leader);
   const uint64_t life = leader.life;
   if (cluster_.p_.slow_starts) restarted_ = leader.id;
   cluster_.told_to_stop(leader);

@@ -35,6 +35,7 @@ class SimPriorities {
   SimNode* check_stays(SimNode* leader);
   void check_successor(const SimNode& former, const std::string& cause);
   bool can_hand_over() const;
+  void await_log(const SimNode& leader);
   void drain(SimNode& leader);
   void restart(SimNode& leader);
   void replace(SimNode& leader);

@@ -562,6 +562,17 @@ Profile read_profile(uint64_t seed) {
   return p;
 }
 
+// Lower seeds go without, so that the recorded ones and those of the mutants stay as they are.
+void mix_features(Profile* p) {
+  Prng r(p->seed * 9551 + 61);
+  const bool has_exact_clocks = !p->clock_jumps && !p->skewed_clocks;
+  p->engines = p->services && p->tables == 0 && r.chance(0.5);
+  p->leases = has_exact_clocks && r.chance(0.2);
+  p->direct_reads = p->engines && r.chance(0.5);
+  p->time_of_day = p->direct_reads && has_exact_clocks && !p->leases && r.chance(0.5);
+  if (r.chance(0.2)) draw_priorities(p);
+}
+
 }  // namespace
 
 Profile profile_of(uint64_t seed) {
@@ -575,15 +586,8 @@ Profile profile_of(uint64_t seed) {
     p.clock_jumps = p.skewed_clocks = false;
     return p;
   }
-  // Changes no other field. The first seeds stay as the mutants' table has measured them.
-  p.engines = seed >= kRange && p.services && p.tables == 0 && Prng(seed * 9551 + 61).chance(0.5);
-  p.leases = seed >= kRange && !p.clock_jumps && !p.skewed_clocks &&
-             Prng(seed * 9551 + 67).chance(0.2);
-  // No recorded seed is as high as this, and a third of the soaks before a release begin there.
-  constexpr uint64_t kFirstMixedSeed = 650'000'000;
-  if ((seed >= kFirstPrioritySeed && seed < kFirstPrioritySeed + kRange) ||
-      (seed >= kFirstMixedSeed && Prng(seed * 9733 + 71).chance(0.2)))
-    draw_priorities(&p);
+  if (seed >= kFirstPrioritySeed && seed < kFirstPrioritySeed + kRange) draw_priorities(&p);
+  if (seed >= kFirstMixedSeed) mix_features(&p);
   return p;
 }
 

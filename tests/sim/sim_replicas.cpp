@@ -163,15 +163,7 @@ std::string Cluster::unhealthy_replica() {
   for (auto& n : nodes_) {
     if (!counts(*n) || !n->up) continue;
     const Status health = n->node->info().health;
-    // With room for a dozen idempotency keys, health rightly warns once they are nearly all taken.
-    const auto lacks_only_keys = [&] {
-      const server::Facts facts = n->node->facts(n->clock.local(now_));
-      return facts.troubles[static_cast<size_t>(server::Trouble::idempotency_keys)] &&
-             std::ranges::count(facts.troubles, true) == 1 &&
-             facts.names.count * 100 >= limits_of(p_).names_max * rsm::kKeysScarcePercent;
-    };
-    if (!health.is_ok() && !(health.code() == RAFTCS_ERR_RESOURCE_LIMIT && lacks_only_keys()))
-      return " node " + to_string(n->id) + " is unhealthy: " + health.text();
+    if (!health.is_ok()) return " node " + to_string(n->id) + " is unhealthy: " + health.text();
   }
   return unequal_replica();
 }
@@ -198,11 +190,6 @@ bool Cluster::replicas_healthy() {
   for (auto& n : nodes_)
     if (counts(*n)) probe_replicas(*n);
   return false;
-}
-
-// Added to the time that is allowed after healing.
-DurationNs Cluster::replica_recovery() const {
-  return p_.replica_faults ? static_cast<DurationNs>(kReplicaHangMaxMs) * kNsPerMs : 0;
 }
 
 }  // namespace raftcs::sim

@@ -207,11 +207,13 @@ class TablePressure : ScriptedClients {
         100 * count(during, is_applied) * call_ns / (3 * timeout_ns * workers);
     // With a tiny window, a command waits in its client. It can then reach the leader with less
     // time than one call takes, and run in vain (seed 105912).
-    const bool has_tiny_window = cluster_.p_.requests_max < kQueued;
-    if (!has_tiny_window && goodput < 80)
-      judge("the goodput was " + std::to_string(goodput) + " %");
     const auto is_unknown = [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_UNKNOWN; };
-    if (!has_tiny_window && count(during, is_unknown) > 0)
+    const bool has_unknown = count(during, is_unknown) > 0;
+    if (cluster_.p_.requests_max < kQueued && (goodput < 80 || has_unknown))
+      cluster_.excuse("a spike with a tiny window");
+    else if (goodput < 80)
+      judge("the goodput was " + std::to_string(goodput) + " %");
+    else if (has_unknown)
       judge("the outcome of a command was unknown");
     if (count(after, std::not_fn(is_applied)) > 0) judge("a call failed after the spike");
 
@@ -225,11 +227,11 @@ class TablePressure : ScriptedClients {
 
   // --- bounds (T8) ---
 
-  // Each competitor may finish one call and have one more turn.
+  // Each competitor may finish one call.
   void check_wait(const std::string& what, Mono since, uint32_t competitors) {
     cluster_.hit(("the wait of " + what + " was measured").c_str());
     const DurationNs waited_ns = cluster_.now_ - since;
-    if (waited_ns > round_trip_ns() + 2 * kNsPerMs * kSlowMs * competitors)
+    if (waited_ns > round_trip_ns() + kNsPerMs * kSlowMs * competitors)
       judge(what + " waited " + std::to_string(waited_ns / kNsPerMs) + " ms");
   }
 

@@ -226,14 +226,29 @@ void SimTables::heal() {
   deploy_everywhere();
 }
 
+// A halted voter can keep different builds protected, and no leader may then have the code of both
+// services. The leader must run the other one, and its health must name the one that it lacks.
+bool SimTables::may_lack_code(ServiceNum service) const {
+  const SimNode* leader = cluster_.serving_leader();
+  if (packaging_ != Packaging::own_builds || leader == nullptr ||
+      cluster_.model_.table_services().size() < 2 ||
+      std::ranges::none_of(cluster_.nodes_, [](auto& n) { return n->frozen == Frozen::stands; }))
+    return false;
+  std::vector<ServiceNum> lacking;
+  const server::Facts facts = leader->node->facts(leader->clock.local(cluster_.now_));
+  for (const server::ServiceFacts& each : facts.services)
+    if (each.fault && each.fault->lacks_active_code()) lacking.push_back(each.num);
+  return lacking == std::vector{service};
+}
+
 // T12
 std::string SimTables::unfinished() {
-  // A halted voter can keep different builds protected, and no leader may then have both codes.
-  const bool may_lack_code =
-      packaging_ == Packaging::own_builds && cluster_.p_.tables > 1 &&
-      std::ranges::any_of(cluster_.nodes_, [](auto& n) { return n->frozen == Frozen::stands; });
-  if (const std::string task = oracle_.pending_task(); !task.empty() && !may_lack_code)
-    return " " + task + " of a table service has not run;";
+  for (const auto& [service, name] : cluster_.model_.table_services()) {
+    const std::string task = oracle_.pending_task(service);
+    if (task.empty()) continue;
+    if (!may_lack_code(service)) return " " + task + " of a table service has not run;";
+    cluster_.excuse("tasks of a service whose build the leader lacks");
+  }
   for (const auto& [id, host] : hosts_) {
     if (!cluster_.counts(cluster_.node(id))) continue;
     for (const auto& [service, hosted] : host.services)

@@ -82,6 +82,7 @@ class SimTables {
   void deploy_everywhere();
   void load_code(SimNode& n, ServiceNum service);
 
+  bool may_lack_code(ServiceNum service) const;
   ChainIndexes draw_indexes();
   ChainCall draw_call();
   void operate_second_service(OpRecord* r);

@@ -20,22 +20,35 @@ constexpr uint64_t kCopyUsedBytes = 100;  // at least
 
 }  // namespace
 
-// Whether the current leader reports that a minority may fail. A deposed or paused leader does not
+// The current leader, if it reports that a minority may fail. A deposed or paused leader does not
 // count. Nor does the report after a loss, which the leader notices only after an election timeout.
-bool Cluster::bears_a_loss() const {
+const SimNode* Cluster::promising_leader() const {
   const SimNode* lead = nullptr;
   // A later leader deposes an earlier one even if every node that knows of it is down.
   Term newest(leader_of_term_.empty() ? 0 : leader_of_term_.rbegin()->first);
   for (const auto& n : nodes_) {
-    if (n->wiped) return false;
+    if (n->wiped) return nullptr;
     if (!n->up) continue;
     const raft::NodeStatus s = n->node->raft_status();
     newest = std::max(newest, s.term);
     if (s.role == raft::Role::leader && s.term == newest) lead = n.get();
   }
-  if (lead == nullptr || lead->paused_until > now_ || lead->broken) return false;
+  if (lead == nullptr || lead->paused_until > now_ || lead->broken) return nullptr;
   const raft::NodeStatus s = lead->node->raft_status();
-  return s.term == newest && s.minority_may_fail;
+  return s.term == newest && s.minority_may_fail ? lead : nullptr;
+}
+
+// As `raftcs status` decides it. The leader's report covers the log, and the health of the voters
+// covers their services, whose only copy may be on one member during a repair.
+bool Cluster::status_allows_a_loss() const {
+  const SimNode* lead = promising_leader();
+  const auto is_unhealthy_voter = [this](const raft::Member& member) {
+    const SimNode& n = node(member.id);
+    return member.role == raft::MemberRole::voter && n.up &&
+           n.node->facts(n.clock.local(now_)).severity == server::Severity::critical;
+  };
+  return lead != nullptr &&
+         std::ranges::none_of(lead->node->raft().membership().members, is_unhealthy_voter);
 }
 
 // True if the number of voters is odd, all are up with their disks, and one is a witness.
@@ -56,14 +69,6 @@ bool Cluster::must_bear_a_loss() {
 // Loses a minority, at most once in a run. Requires: all operations are complete.
 bool Cluster::loses_in_the_end() {
   if (!must_bear_a_loss() || p_.walls || std::exchange(lost_in_the_end_, true)) return false;
-  for (const auto& n : nodes_) {  // a repair needs the member that has the files
-    if (!n->up) continue;
-    const server::Facts facts = n->node->facts(n->clock.local(now_));
-    for (const server::ServiceFacts& service : facts.services)
-      if (service.fault && (service.fault->code == server::FaultCode::files_in_transfer ||
-                            service.fault->code == server::FaultCode::files_missing))
-        return false;
-  }
   const bool stays_away = p_.seed % 4 == 1 || faults_.chance(0.4);  // allows a calm phase
   if (stays_away && p_.churn) return false;
   std::vector<NodeId> voters;

@@ -188,6 +188,8 @@ class Cluster {
     hash_ = crc32c(static_cast<uint32_t>(hash_), words, sizeof words) | (hash_ << 32);
   }
   void hit(const char* event) { ++report_.hits[event]; }
+  // Records that this seed would have failed without the excuse. README.md lists them.
+  void excuse(const char* cause) { report_.hits[std::string("excused: ") + cause] = 1; }
   void note(const std::string& line) {
     if (verbose_)
       std::fprintf(stderr, "%10.3f ms  %s\n", static_cast<double>(now_.ns) / 1e6, line.c_str());
@@ -258,6 +260,8 @@ class Cluster {
   void check_elected(const SimNode& n, const raft::NodeStatus& s);
   void check_counted(const SimNode& n, const raft::NodeStatus& s, Index before);
   void check_match(SimNode& n, const raft::NodeStatus& s);
+  void note_leadership(SimNode& n, const raft::NodeStatus& s);
+  void end_leadership(SimNode& n);
   void check_pace(Index index, Term term);
   void check_applied(SimNode& n, const server::ApplyDone& done);
   void check_frame(SimNode& n, const Bytes& frame);
@@ -269,12 +273,11 @@ class Cluster {
     Index rejected;
     Index match;  // as known before it came
   };
-  std::optional<Answer> note_answers(const SimNode& n, const Bytes& frame);
+  std::optional<Answer> note_answers(SimNode& n, const Bytes& frame);
   void check_effect(const SimNode& n, const Answer& answer);
   Mono heard_from(const raft::Membership& members, NodeId leader, NodeId peer) const;
-  const SimNode* who_answers(const SimNode& n, net::ConnId conn) const;
-  void note_queries(const SimNode& n, net::ConnId conn, const Bytes& frame);
-  Index newest_config() const;
+  void note_queries(net::ConnId conn, const Bytes& frame);
+  bool has_confirmed(const SimNode& leader, Mono since) const;
   void check_answers(const SimNode& n, net::ConnId conn, const Bytes& frame);
   void check_silent(const SimNode& n, const Bytes& frame);
   void note_written(SimNode& n, const raft::NodeStatus& s);
@@ -384,7 +387,6 @@ class Cluster {
   bool replicas_healthy();
   std::string unhealthy_replica();
   std::string unequal_replica();
-  DurationNs replica_recovery() const;
 
   // services with their own directory
   std::string engine_for(uint64_t number) const;
@@ -435,7 +437,8 @@ class Cluster {
   void check_confirmed(const SimNode& n, Term term, Index index);
   void check_leads_with_confirmed(const SimNode& n, const raft::NodeStatus& s);
   void check_promise(const SimNode& n);
-  bool bears_a_loss() const;
+  const SimNode* promising_leader() const;
+  bool status_allows_a_loss() const;
   bool must_bear_a_loss();
   bool loses_in_the_end();
   void lose_another();
@@ -514,7 +517,14 @@ class Cluster {
   DurationNs leader_bound() const;
   DurationNs catching_up() const;
   DurationNs sending_snapshots() const;
+  DurationNs paced_reading() const;
+  struct Allowance {  // of time after healing
+    const char* cause;
+    DurationNs ns;
+  };
+  std::array<Allowance, 6> allowances() const;
   DurationNs end_bound() const;
+  void check_terms();
   void look_for_leader();
   std::string whom_they_follow();
   std::string describe_nodes();
@@ -535,6 +545,7 @@ class Cluster {
   double touches_per_second(const SimNode& leader);
   bool keeps_log_for_absent() const { return p_.absent_bytes != 0 || p_.engines; }
   void note_needed_logs();
+  const char* cause_of_long_log(SimNode& n, const raft::NodeStatus& s);
   void check_bounds();
   void check_replay();
   void check_program_order();
@@ -554,12 +565,12 @@ class Cluster {
   std::vector<Item> queue_;  // a heap
   Report report_;
   bool faulty_ = true;
-  bool jumps_ = false;  // clocks have jumped: their rate says nothing
   bool healed_ = false;
   Mono heal_at_;   // when healing began, or a minority has thawed
   Mono awake_at_;  // since then nobody who counts pauses or stalls
   Mono leader_at_ = Mono::never();  // since then all have known one
   DurationNs catching_up_ns_ = 0;   // of those who were behind when it was healed
+  DurationNs paced_reading_ns_ = 0;  // likewise
   Term settled_term_;               // and this was its term
   uint64_t stops_pending_ = 0;      // nodes that were still stopping when it was healed
   std::map<uint64_t, Asked> asked_;  // token -> what has no answer yet
@@ -619,16 +630,12 @@ class Cluster {
   std::map<std::array<uint64_t, 3>, Mono> rounds_;  // leader, term, round -> first sent
   // Leader, peer and its disk: when the last round was sent that it has answered.
   std::map<std::tuple<NodeId, NodeId, Uuid>, Mono> heard_;
-  struct AskedRead {
-    Mono at;
-    Index config;
-  };
-  std::map<std::array<uint64_t, 3>, AskedRead> queries_;  // connection, channel, correlation
+  std::map<std::array<uint64_t, 3>, Mono> queries_;  // connection, channel, correlation -> arrival
 
   std::vector<SimClient> clients_;
   std::map<uint64_t, Link> links_;  // client << 32 | link
   std::map<net::ConnId, uint64_t> link_of_conn_;
-  std::map<net::ConnId, NodeId> relayed_;  // the leader that another node passes everything on to
+  std::set<net::ConnId> relayed_;  // their node passes everything on to the leader
   net::ConnId next_conn_ = 0;
   Hostile hostile_;
   std::vector<OpRecord> records_;

@@ -16,6 +16,10 @@ namespace raftcs::sim {
 namespace {
 
 constexpr uint64_t kRerunsPerSetback = 16;
+// The rows of a change feed, as in docs/internals/storage-format.md.
+constexpr uint64_t kFeedChangeHeadBytes = 7, kFeedPartBytes = 960;
+constexpr uint64_t kFeedPartOverheadBytes = store::kRowOverheadBytes + 14;
+constexpr uint64_t kFeedOwnBytes = store::kRowOverheadBytes + store::kFeedKey.size() + 32;
 
 bool abandons_hook(const rsm::Transaction& op) {
   const std::string tasks = store::key_in(store::Space::tasks);
@@ -142,17 +146,37 @@ void TableOracle::note_changes(Service& service, const rsm::Transaction& op) {
   const std::string first_table = store::key_in(store::Space::first_table);
   std::vector<RowChange> changes;
   bool is_sweep = false;
+  uint64_t change_bytes = 0;
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
-    if (key == store::kFeedKey) service.feed_bytes = row ? store::number_in(row->substr(8, 8)) : 0;
+    if (key == store::kFeedKey) {
+      service.feed_id = row ? store::number_in(row->substr(0, 8)) : 0;
+      service.feed_bytes = row ? store::number_in(row->substr(8, 8)) : 0;
+    }
     is_sweep |= key.starts_with(store::kSweepPrefix) &&
                 key.substr(store::kSweepPrefix.size()) >= first_table;
     const auto before = service.row_bytes.find(std::string(key));
     const bool existed = before != service.row_bytes.end() && before->second != 0;
-    if (key >= first_table && (row || existed))
-      changes.emplace_back(op.number, !row ? "delete" : existed ? "update" : "insert");
+    if (key < first_table || (!row && !existed)) return true;
+    changes.emplace_back(op.number, !row ? "delete" : existed ? "update" : "insert");
+    change_bytes += kFeedChangeHeadBytes + key.size() + row.value_or("").size();
     return true;
   });
   if (!is_sweep) service.changes.insert(service.changes.end(), changes.begin(), changes.end());
+  // Any two neighbouring parts exceed the size of one.
+  const uint64_t parts = std::min<uint64_t>(changes.size(), 1 + 2 * change_bytes / kFeedPartBytes);
+  service.feed_history[op.number] = {service.feed_id, service.feed_bytes,
+                                     is_sweep ? 0 : change_bytes + parts * kFeedPartOverheadBytes};
+}
+
+// T32. A full feed drops up to a sixteenth more than it must.
+bool TableOracle::may_be_gone(ServiceNum service, uint64_t feed_id, uint64_t position) {
+  const auto& history = services_[service].feed_history;
+  uint64_t needed_bytes = kFeedOwnBytes;
+  return std::any_of(history.upper_bound(position), history.end(), [&](const auto& each) {
+    const FeedState& feed = each.second;
+    needed_bytes += feed.added_bytes;
+    return feed.id != feed_id || needed_bytes > feed.keep_bytes - feed.keep_bytes / 16;
+  });
 }
 
 std::vector<TableOracle::RowChange> TableOracle::changes_between(ServiceNum service, uint64_t after,
@@ -371,26 +395,22 @@ ChainState TableOracle::state_at(ServiceNum service, Index index) {
   return std::prev(services_[service].states.upper_bound(index))->second;
 }
 
-std::string TableOracle::pending_task() {
-  for (const auto& [num, name] : model_.table_services()) {
-    const Service& service = services_[num];
-    // Hooks that exceed the quota hold up an import until an operator makes room.
-    if (service.import.stage == store::ImportStage::ending_sessions) {
-      if (service.was_last_task_over_quota) continue;
-      return "an exported hook";
-    }
-    if (!service.deadlines_ms.empty() && !service.are_timers_paused)
-      return "timer " + service.deadlines_ms.begin()->first;
-    // The last release has no periodic task, so that the cluster becomes idle.
-    if (service.periodic_timer_ms && !service.are_timers_paused) return "the end of a schedule";
-    if (!service.with_dropped.empty()) return "a sweep";
-    if (!service.indexes.is_settled()) return "the build or the sweep of an index";
-    if (!service.has_hooks) continue;
-    for (const rsm::SessionInfo& session : model_.live_sessions())
-      if (!service.start_tried.contains(session.num)) return "a start hook";
-    for (const SessionNum session : service.start_tried)
-      if (model_.ended_at(session) && !service.end_tried.contains(session)) return "an end hook";
-  }
+std::string TableOracle::pending_task(ServiceNum num) {
+  const Service& service = services_[num];
+  // Hooks that exceed the quota hold up an import until an operator makes room.
+  if (service.import.stage == store::ImportStage::ending_sessions)
+    return service.was_last_task_over_quota ? "" : "an exported hook";
+  if (!service.deadlines_ms.empty() && !service.are_timers_paused)
+    return "timer " + service.deadlines_ms.begin()->first;
+  // The last release has no periodic task, so that the cluster becomes idle.
+  if (service.periodic_timer_ms && !service.are_timers_paused) return "the end of a schedule";
+  if (!service.with_dropped.empty()) return "a sweep";
+  if (!service.indexes.is_settled()) return "the build or the sweep of an index";
+  if (!service.has_hooks) return {};
+  for (const rsm::SessionInfo& session : model_.live_sessions())
+    if (!service.start_tried.contains(session.num)) return "a start hook";
+  for (const SessionNum session : service.start_tried)
+    if (model_.ended_at(session) && !service.end_tried.contains(session)) return "an end hook";
   return {};
 }
 

@@ -32,7 +32,9 @@ class TableOracle final : public TransactionObserver {
   using RowChange = std::pair<uint64_t, std::string>;  // its transaction, and its kind
   std::vector<RowChange> changes_between(ServiceNum service, uint64_t after, uint64_t until);
   bool has_feed(ServiceNum service) { return services_[service].feed_bytes != 0; }
-  std::string pending_task();  // empty: all timers and hooks have run
+  // Whether the feed was replaced after that transaction, or was too small for the later changes.
+  bool may_be_gone(ServiceNum service, uint64_t feed_id, uint64_t position);
+  std::string pending_task(ServiceNum num);  // empty: all timers and hooks have run
   bool has_paused_timers();
   void check_reruns();
   void failed_at_index(ServiceNum service, Term term) { ++tallies_[{service, term}].unmarked; }
@@ -51,10 +53,15 @@ class TableOracle final : public TransactionObserver {
   std::function<bool(NodeId)> is_voter;  // false while its role is changing
 
  private:
+  struct FeedState {  // after a transaction
+    uint64_t id = 0, keep_bytes = 0, added_bytes = 0;
+  };
   struct Service {
     std::map<Index, ChainState> states{{Index(), {}}};
     std::map<uint64_t, ChainState> states_by_number{{0, {}}};
     std::vector<RowChange> changes;
+    std::map<uint64_t, FeedState> feed_history;  // by transaction
+    uint64_t feed_id = 0;
     uint64_t feed_bytes = 0;   // its configured size; 0: it is off
     uint64_t quota_bytes = 0;  // at its last committed run; 0: none was in force
     int64_t now_ms = 0;

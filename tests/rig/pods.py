@@ -198,6 +198,10 @@ class Kubernetes:
         (prefix / 'lib/raftcs/plugins').mkdir(parents=True)
         bind_read_only(SOURCE / 'bindings/python', prefix / 'lib/python3/dist-packages')
         shutil.copy(Path(support.BUILD, 'libraftcs.so.0'), prefix / 'lib')
+        # The tarball has the compiler's runtime, which may be newer than the system's.
+        needed = subprocess.check_output(['ldd', prefix / 'lib/libraftcs.so.0'], text=True)
+        for library in re.findall(r'=> (\S+/lib(?:stdc\+\+|gcc_s)\.so\S*)', needed):
+            shutil.copy(library, prefix / 'lib')
         (root / 'etc/nsswitch.conf').write_text('hosts: dns\n')
         (root / 'etc/resolv.conf').write_text(
             f'nameserver {NAME_SERVER}\noptions ndots:5\n'

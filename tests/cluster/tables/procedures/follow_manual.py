@@ -95,16 +95,15 @@ class Procedures(unittest.TestCase):
             self.loads[name] = Load(name, client, gateway)
             self.programs.callback(self.loads[name].stop)
 
-    def fill(self, share):
-        quota_bytes = QUOTA_BYTES[share]
+    def fill(self):
         self.site.wait('the services', lambda: set(SERVICES) <= set(
             self.site.shell('raftcs service list').split()))
         for name, percent in PERCENTS.items():
-            rows = quota_bytes // 100 // (ROW_BYTES + 18)
+            rows = QUOTA_BYTES // 100 // (ROW_BYTES + 18)
             self.site.shell(f'raftcs invoke {name} fill {rows * percent // 4} {ROW_BYTES}\n' * 4)
         quota = self.ask('table quota')
-        self.assertEqual((quota['enforced'], quota['quota_bytes']), (True, quota_bytes))
-        self.assertAlmostEqual(quota['used_bytes'] / quota_bytes, 0.75, delta=0.01)
+        self.assertEqual((quota['enforced'], quota['quota_bytes']), (True, QUOTA_BYTES))
+        self.assertAlmostEqual(quota['used_bytes'] / QUOTA_BYTES, 0.75, delta=0.01)
 
     def restart_members(self, change):
         caught_up = Section('restart-and-upgrade', 'Restart a cluster node by node').quote(
@@ -127,7 +126,7 @@ class SecuredCluster(Procedures):
             self.site.releases[node] = support.EARLIER_BUILD
         self.site.bootstrap()
         self.site.shell(use_keys)
-        self.fill('fifth')
+        self.fill()
         self.start_programs()
         self.counters = self.site.load(2)  # so the log never stands still during the restarts
         self.addCleanup(self.counters.end)
@@ -317,7 +316,7 @@ class SecuredCluster(Procedures):
 class ClusterWithoutKeys(Procedures):
     def test_no_call_fails(self):
         self.site.bootstrap()
-        self.fill('third')
+        self.fill()
         self.start_programs(key=None)
         self.follow(self.secure)
 

@@ -12,7 +12,7 @@ from rig.table_cluster import TableCluster, support
 
 MIB = 1 << 20
 MEMORY_BYTES = 160 * MIB
-QUOTA_BYTES = {'fifth': MEMORY_BYTES // 10, 'third': MEMORY_BYTES // 6}  # of half of the memory
+QUOTA_BYTES = MEMORY_BYTES // 6  # a third of half of the memory
 SERVICES = ('bank', 'shop')
 MOVED, RESTORED, SCRATCH, NEW = 5, 6, 7, 8  # machines besides those of members 1 to 4
 HOSTS = {**{f'10.0.0.{node}': node for node in (1, 2, 3, 4)}, '10.0.1.1': RESTORED, 'old': 1,

@@ -67,7 +67,7 @@ class PluginCheck(InFolder):
     def test_against(self):
         old = self.write('old.so', shop())
         for name, row, code, text in (
-                ('added', '{owner: str, age: int = 0}', 0, 'ok   schema'),
+                ('added', '{owner: str, cents: int = 0, age: int = 0}', 0, 'ok   schema'),
                 ('changed', '{owner: int}', 1, "table 'accounts', field 'owner': its type is str")):
             new = self.write(f'{name}.so', shop(f'ACCOUNT="{row}"'))
             self.assertIn(text, self.check(code, '--against', old, new))

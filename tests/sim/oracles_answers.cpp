@@ -94,6 +94,7 @@ Mono Cluster::heard_from(const raft::Membership& members, NodeId leader, NodeId 
 
 // Requires: the frame is about to be given to a node.
 void Cluster::note_queries(net::ConnId conn, const Bytes& frame) {
+  relayed_frames_ += relayed_.count(conn);
   wire::ClientSink messages;
   wire::DecodeError error;
   if (!wire::decode_client_frame(frame, {}, &messages, &error)) return;

@@ -431,7 +431,7 @@ void Cluster::stay_calm() {
   hit("a calm was watched");
   Term term = leader->node->raft().term();
   Mono end = now_ + kCalmNs;
-  uint64_t frames = peer_frames_, before = report_.events;
+  uint64_t frames = peer_frames_, relayed = relayed_frames_, before = report_.events;
   double touched = 0;  // sessions of frail clients come and go in a calm, too
   for (Mono from = now_; now_ < end && step() && leader->node; from = now_)
     touched += touches_per_second(*leader) * static_cast<double>(now_ - from) / 1e9;
@@ -446,7 +446,9 @@ void Cluster::stay_calm() {
   const size_t outside = nodes_.size() - members;
   const double elections = 2.0 * 1e3 / (0.9 * p_.election_ms);
   double strangers = seconds * (4 + elections) * static_cast<double>((nodes_.size() - 1) * outside);
-  if (static_cast<double>(peer_frames_ - frames) > most + touches + strangers + 50)
+  // A relayed keep-alive and its answer are two frames between the nodes (seed 1877239529).
+  const auto relays = static_cast<double>(2 * (relayed_frames_ - relayed));
+  if (static_cast<double>(peer_frames_ - frames) > most + touches + strangers + relays + 50)
     fail("a calm cluster sent " + std::to_string(peer_frames_ - frames) + " frames in " +
          std::to_string(kCalmNs / kNsPerSecond) + " s");
   if (leader->node->raft().term() != term || serving_leader() != leader)

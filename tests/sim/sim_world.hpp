@@ -625,6 +625,7 @@ class Cluster {
   SessionModel model_{limits_of(p_)};     // of what is committed
   std::vector<raft::Entry> log_;          // the same entries, for a replay at the end
   uint64_t peer_frames_ = 0;              // sent
+  uint64_t relayed_frames_ = 0;           // that clients have sent through another node
   int losses_ = 0;                        // of files, or parts of them
   int live_rots_ = 0;                     // bytes that went bad under running nodes
   std::map<std::array<uint64_t, 3>, Mono> rounds_;  // leader, term, round -> first sent

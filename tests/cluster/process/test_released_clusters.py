@@ -44,8 +44,8 @@ class ReleasedClusters(unittest.TestCase):
                 reply = client.submit(each['service'], payload, name=each['name'])
                 self.assertEqual([reply.app_code, reply.data.hex(), reply.index], each['reply'],
                                  payload)
-        self.assertEqual(json.loads(cluster.must('-o', 'json', 'level', 'show').stdout),
-                         {'level': LEVEL_FLOOR})
+        # A follower may not have applied the raise yet.
+        self.assertEqual(cluster.status(cluster.leader())['level'], LEVEL_FLOOR)
 
     def check_data(self, cluster: Members, expected: dict[str, Any]) -> None:
         self.check_first_replies(cluster, expected)

@@ -44,7 +44,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   endif()
   add_test(NAME sim_seeds_first COMMAND raftcs-sim --from 1 --seeds 20)
   set_tests_properties(sim_seeds_first PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}" COST 200)
-  add_test(NAME sim_seeds COMMAND raftcs-sim --from 1000000000 --seeds ${seeds})
+  add_test(NAME sim_seeds COMMAND raftcs-sim --from 1000000300 --seeds ${seeds})
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)

@@ -7,6 +7,7 @@
 #include "server/services/upgrades.hpp"
 
 #include <algorithm>
+#include <format>
 
 #include "server/core/admin_json.hpp"
 #include "server/services/services.hpp"
@@ -57,10 +58,10 @@ void Upgrades::tick() {
     if (service.tables) continue;
     const char* what = withheld_from(service, node_.environment.capabilities_of(service.type));
     if (what == nullptr) continue;
-    text += (text.empty() ? "service '" : "; service '") + name + "' does not get " + what +
-            ", which its code on this member asks for. Once all members run this code: raftcs "
-            "service upgrade " +
-            name;
+    text += std::format(
+        "{0}service '{1}' does not get {2}, which its code on this member asks for. Once all "
+        "members run this code: raftcs service upgrade {1}",
+        text.empty() ? "" : "; ", name, what);
   }
   node_.set_warning(Trouble::upgrade_pending,
                     text.empty() ? Status() : Status(RAFTCS_ERR_VERSION_MISMATCH, text),

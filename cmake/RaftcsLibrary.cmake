@@ -101,7 +101,7 @@ list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program
 list(FILTER client_sources EXCLUDE REGEX
   "/net/(ipc_channel|listener|peer_links|receiving_connections|server_sockets).cpp$")
 list(FILTER client_sources EXCLUDE REGEX
-  "/capi/(backup|check|harness|inspect|plugin|recovery|replay|server|server_.*|worker).cpp$")
+  "/capi/(backup.*|check|harness|inspect|plugin|recovery|replay|server|server_.*|worker).cpp$")
 add_library(raftcs_client SHARED EXCLUDE_FROM_ALL ${client_sources})
 rcs_shared(raftcs_client)
 target_compile_definitions(raftcs_client PRIVATE RAFTCS_CLIENT_ALONE)

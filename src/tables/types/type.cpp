@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "raftcs_detail/utf8.hpp"
 #include "tables/types/chunk.hpp"
 #include "tables/types/formats.hpp"
 #include "tables/types/keys.hpp"
@@ -430,7 +431,6 @@ Status canonicalize(const Type& type, std::string_view value, std::string* to, C
   return in->at_end() ? Status::ok() : mismatch(type);
 }
 
-// Without Boost, which the client alone must not need.
 bool is_utf8(std::string_view text) {
   constexpr uint64_t kHighBits = 0x8080808080808080;
   size_t at = 0;
@@ -438,24 +438,7 @@ bool is_utf8(std::string_view text) {
     std::memcpy(words, &text[at], sizeof words);
     if (((words[0] | words[1] | words[2] | words[3]) & kHighBits) != 0) break;
   }
-  for (uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
-    std::memcpy(&word, &text[at], sizeof word);
-    if ((word & kHighBits) != 0) break;
-  }
-  while (at < text.size()) {
-    const auto first = static_cast<uint8_t>(text[at++]);
-    if (first < 0x80) continue;
-    const size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
-    if (first < 0xc2 || first > 0xf4 || more > text.size() - at) return false;
-    uint32_t code = first & (0x3fu >> more);
-    for (const size_t end = at + more; at < end; ++at) {
-      if ((text[at] & 0xc0) != 0x80) return false;
-      code = code << 6 | (text[at] & 0x3f);
-    }
-    constexpr uint32_t kLowest[] = {0, 0x80, 0x800, 0x10000};
-    if (code < kLowest[more] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return false;
-  }
-  return true;
+  return raftcs::detail::is_utf8(text.substr(at));
 }
 
 }  // namespace raftcs::tables

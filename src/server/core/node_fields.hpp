@@ -117,6 +117,7 @@ template <>
 struct FieldsOf<Proposals> {
   // On a leader, the entry that has last set the time of day. nullopt: one is yet to be proposed.
   std::optional<Index> time_of_day_entry;
+  bool has_unproposed_skip = false;
 };
 
 template <>

@@ -221,6 +221,7 @@ struct NodeState {
   const uint64_t& services_revision = fields_.services_revision;
   const bool& uses_time_of_day = fields_.uses_time_of_day;
   const std::optional<Index>& time_of_day_entry = fields_.time_of_day_entry;
+  const bool& has_unproposed_skip = fields_.has_unproposed_skip;
   const std::optional<Index>& first_read_index = fields_.first_read_index;
   const ServiceNameSet& first_services = fields_.first_services;
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;

@@ -309,6 +309,11 @@ bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& 
 }
 
 bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {
+  // A new member has no fence, so its addition must follow the skip in the log (read_fence.hpp).
+  if (node_.has_unproposed_skip) {
+    op.text = "waits for the skip of a command";
+    return false;
+  }
   raft::Refusal refusal = node_.raft.propose_membership(plan.next, now, &op.index, &op.term);
   if (refusal == raft::Refusal::none) {
     op.stage = MemberOp::Stage::committing;

@@ -23,6 +23,7 @@ void Proposals::add(const rsm::Transaction& transaction) {
 
 void Proposals::add(const rsm::Answers& answers) {
   batch_.add(answers);
+  if (answers.refused) node_.edit(Owner<Proposals>()).has_unproposed_skip = true;
   waiting_.has_answers = true;
   waiting_.clients += answers.replies.size();
   count();
@@ -102,7 +103,10 @@ void Proposals::flush(Mono now) {
   while (true) {
     if (sealed_.empty()) {
       const size_t uncommitted = proposals_.size() - committed_;
-      if (batch_.empty()) return;
+      if (batch_.empty()) {
+        node_.edit(Owner<Proposals>()).has_unproposed_skip = false;
+        return;
+      }
       const size_t entries_max = pacing_.interval_ns() ? CommitPacing::kEntriesMax
                                                        : node_.options.bounds.pipelined_batches;
       if (uncommitted >= entries_max) return;
@@ -155,6 +159,7 @@ void Proposals::drop() {
   epoch_ms_.reset();
   batch_sets_time_of_day_ = false;
   node_.edit(Owner<Proposals>()).time_of_day_entry.reset();
+  node_.edit(Owner<Proposals>()).has_unproposed_skip = false;
   admission_.lost();
 }
 

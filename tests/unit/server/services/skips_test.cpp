@@ -131,6 +131,7 @@ TEST_F(Skips, NeedForceAfterAMemberWasRemoved) {
 class SkipsAndNewMembers : public Skips {
   void adjust(server::Options& options) override {
     options.bounds.append_entries_max = options.bounds.inflight_appends_max = 1;
+    options.bounds.pipelined_batches = 1;
   }
 };
 
@@ -148,6 +149,23 @@ TEST_F(SkipsAndNewMembers, NoReadSeesTheCommandWhileAMemberCatchesUp) {
   EXPECT_EQ(total(joiner), "refused");
   c().run(3 * kNsPerSecond);
   expect_healthy({joiner}, "1");
+}
+
+// The skip waits in the leader's batch, behind an entry that is not committed.
+TEST_F(SkipsAndNewMembers, AnAdditionFollowsTheSkipInTheLog) {
+  fail_on({first_});
+  const uint64_t joiner = c().start_joiner();
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node);
+  submit();
+  const Index last = c().node(first_).raft().last_index();
+  ASSERT_TRUE(skip().is_ok());
+  const json add{{"changes", {addresses(one("add", joiner), joiner)}}, {"wait", false}};
+  c().node(first_).admin(1'000'000, "member_change", add.dump(), c().now());
+  c().run(100 * kMs);
+  EXPECT_EQ(c().node(first_).raft().last_index(), last);
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node, false);
+  c().run(3 * kNsPerSecond);
+  EXPECT_EQ(standing(joiner), "learner");
 }
 
 // The command "set" starts a timer that pushes to its sender, and "fail" throws.

@@ -79,6 +79,9 @@ class Monitoring(unittest.TestCase):
             self.all_is_well(cluster, leader)
             for server in cluster.servers.values():
                 self.assertNotRegex(server.text(), r'warning|error')
+            # A new cluster is ready before it has created its first service.
+            support.wait_until(lambda: 'service="kv"' in cluster.ask(leader, '/metrics')[1],
+                               'the metrics of kv')
             self.examples_name_what_there_is(cluster.ask(leader, '/metrics')[1])
             promtool = shutil.which('promtool')
             with self.subTest('metrics format'):

@@ -117,6 +117,7 @@ test_cpp() {
   sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static const bool kHasUnstoredMembers = true;/' \
     -e 's/{{"owner", "holder"}}/{{"holder", "owner"}}/' -e 's/, "misspelt"}/}/' \
     cpp/row_idioms.hpp cpp/harness_test.cpp
+  sed -i 's/detail::typed::is_utf8/detail::is_utf8/' cpp/proxy_test.cpp  # a private name
   for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "cpp/$file"; done
 }
 

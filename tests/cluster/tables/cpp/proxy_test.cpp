@@ -234,8 +234,8 @@ void a_subscriber_learns_that_its_client_has_closed(Node& node) {
 
 void invalid_utf8_is_found_at_any_position() {
   for (size_t at = 0; at < 20; ++at) {
-    CHECK(!raftcs::detail::typed::is_utf8(std::string(20, 'a').replace(at, 1, "\xff")));
-    CHECK(raftcs::detail::typed::is_utf8(std::string(20, 'a').replace(at, 1, "\xc3\xa9")));
+    CHECK(!raftcs::detail::is_utf8(std::string(20, 'a').replace(at, 1, "\xff")));
+    CHECK(raftcs::detail::is_utf8(std::string(20, 'a').replace(at, 1, "\xc3\xa9")));
   }
 }
 

@@ -1,4 +1,5 @@
 """first_hour.py: tests the pages for newcomers: getting started, installation and migration."""
+import compileall
 import glob
 import os
 import re
@@ -16,16 +17,18 @@ class Installed(Page):
         prefix = os.path.join(self.folder, 'usr')
         run(['cmake', '--install', BUILD, '--prefix', prefix])
         library = os.path.dirname(glob.glob(prefix + '/**/libraftcs.so', recursive=True)[0])
+        package = glob.glob(prefix + '/lib/python*/*-packages/raftcs')[0]
+        # As dpkg and pip do. Otherwise each plugin process compiles the binding while a call waits.
+        compileall.compile_dir(package, quiet=1)
         self.tools = {**os.environ, 'PATH': prefix + '/bin:' + os.environ['PATH'],
                       'LD_LIBRARY_PATH': library, 'PKG_CONFIG_PATH': library + '/pkgconfig',
-                      'CMAKE_PREFIX_PATH': prefix,
-                      'PYTHONPATH': os.path.dirname(
-                          glob.glob(prefix + '/lib/python*/*-packages/raftcs')[0]),
+                      'CMAKE_PREFIX_PATH': prefix, 'PYTHONPATH': os.path.dirname(package),
                       'PYTHONDONTWRITEBYTECODE': '1'}
 
     def script(self, *parts):
         """Runs the parts as one script, and stops the servers that they leave running."""
-        text = 'set -e\ntrap \'kill $(jobs -p) 2>/dev/null || true; wait\' EXIT\n' + ''.join(parts)
+        at_exit = '[ $? = 0 ] || tail *.log || true; kill $(jobs -p) 2>/dev/null || true; wait'
+        text = f"set -e\ntrap '{at_exit}' EXIT\n" + ''.join(parts)
         return run(['bash', self.write('page.sh', text)], cwd=self.folder, env=self.tools)
 
     @staticmethod

@@ -71,10 +71,12 @@ python=$(/usr/bin/python3 -c 'import sys; print("python%d.%d" % sys.version_info
 cp -aT "/usr/include/$python" "$work/python"
 cp "/usr/include/x86_64-linux-gnu/$python/pyconfig.h" "$work/python"
 
-# No libraftcs.a: it would link only with this compiler's libstdc++.
+# No libraftcs.a: it would link only with this compiler's libstdc++. std::format converts 16-bit
+# floats with functions that an old libgcc_s lacks, so they come from the static libgcc.
 cmake -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None \
   -DCMAKE_PREFIX_PATH="$static;$toolchain" -DCMAKE_INSTALL_PREFIX="$work/prefix" \
   -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON \
+  -DCMAKE_CXX_STANDARD_LIBRARIES=-lgcc \
   -DRAFTCS_PYTHON_INCLUDE="$work/python" -DRAFTCS_{TESTS,STATIC,SIMULATOR,JAVAC}=OFF
 compile "$work/build" -k 0 sql all
 rm -rf "$work/prefix" "$work/dist"

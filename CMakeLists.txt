@@ -48,9 +48,9 @@ if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
 endif()
 find_program(CCACHE ccache)
 if(CCACHE)
-  # ccache needs these settings to work with precompiled headers.
+  # ccache needs these settings for precompiled headers, and to share objects between locales.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,locale ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
   # Without its directory in __FILE__, a checkout can use the objects of another.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)

@@ -70,7 +70,7 @@ compile_jobs() {
 
 # compile DIRECTORY NINJA_ARGUMENT...: checkouts share their objects, and compilers get huge pages.
 compile() {
-  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 \
+  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=locale \
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
     NINJA_STATUS='[%f/%t, %es] ' ninja -j "${RAFTCS_JOBS:-$(compile_jobs)}" -C "$@"
 }

@@ -170,14 +170,14 @@ def make_npm_package(prefix: Path, stage: Path, dist: Path) -> None:
     for pattern in manifest.pop('files'):
         for path in filter(Path.is_file, SOURCE.glob(pattern)):
             copy(path, package / path.relative_to(SOURCE))
-    run('node', binding / 'build.js')
-    make_standalone(binding / 'build/raftcs.node')
-    copy_runtime(prefix, binding / 'native')
-    copy(prefix / NOTICES, package / 'licenses')
     del manifest['scripts']
     manifest.update(cpu=['x64'], libc=['glibc'],
                     bin={name: f'bindings/node/native/bin/{name}' for name in PROGRAMS})
     (package / 'package.json').write_text(json.dumps(manifest, indent=2) + '\n')
+    run('node', binding / 'build.js')  # it reads package.json
+    make_standalone(binding / 'build/raftcs.node')
+    copy_runtime(prefix, binding / 'native')
+    copy(prefix / NOTICES, package / 'licenses')
     pack(package, dist / f'{NAME}.tgz')
 
 

@@ -25,8 +25,8 @@ ENTER = '''cd "$0"
 mount --bind . .; cd "$0"; mount -o remount,bind,ro .
 mount -t proc proc proc; mount -t tmpfs tmpfs tmp
 for name in null random urandom; do mount --bind /dev/$name dev/$name; done
-mount --bind "$1" data; mount --bind -o ro "$2" ".$2"
-shift 2; exec "$@"'''
+mount --bind "$1" data; mount --bind -o ro "$2" ".$2"; mount --bind -o "$4" "$3" keys
+shift 4; exec "$@"'''
 # With RTLD_GLOBAL, the host's libraries would replace any symbol that raftcs leaves open.
 PYTHON_HOST = '''
 import os, sys
@@ -58,7 +58,7 @@ class MinimalRoot(PlatformCase):
     def setUp(self) -> None:
         super().setUp()
         self.root = self.folder / 'root'
-        for name in ('dev', 'proc', 'tmp', 'data', 'etc', 'opt', f'.{RUNTIMES}'):
+        for name in ('dev', 'proc', 'tmp', 'data', 'keys', 'etc', 'opt', f'.{RUNTIMES}'):
             (self.root / name).mkdir(parents=True)
         for name in ('null', 'random', 'urandom'):
             (self.root / 'dev' / name).touch()
@@ -75,10 +75,10 @@ class MinimalRoot(PlatformCase):
         os.chown(path, *map(int, IMAGE['USER'].split(':')))
         return path
 
-    def inside(self, *command: Word, volume: str = 'home') -> list[Word]:
+    def inside(self, *command: Word, volume: str = 'home', keys: str = 'ro') -> list[Word]:
         user, group = IMAGE['USER'].split(':')
         return ['unshare', '--mount', '--pid', '--fork', 'sh', '-ec', ENTER, self.root,
-                self.volume(volume), RUNTIMES, 'env', '-i',
+                self.volume(volume), RUNTIMES, self.volume('keys'), keys, 'env', '-i',
                 *(f'{name}={value}' for name, value in self.environment.items()),
                 '/usr/bin/unshare', '--root=.', '--wd=/data', '-S', user, '-G', group, *command]
 
@@ -178,9 +178,7 @@ class MinimalRoot(PlatformCase):
     def test_compose_file(self) -> None:
         self.unpack_image()
         services = yaml.safe_load((DIST / 'compose.yaml').read_text())['services']
-        (self.root / 'keys').mkdir()
-        os.chown(self.root / 'keys', *map(int, IMAGE['USER'].split(':')))
-        self.execute(*services.pop('init')['entrypoint'][-1].split('||')[1].split())
+        run(*self.inside(*services.pop('init')['entrypoint'][-1].split('||')[1].split(), keys='rw'))
         self.environment.update(services['node1']['environment'])
         for check in (self.write_and_read, self.read):
             nodes = [self.serve(*json.loads(IMAGE['ENTRYPOINT']), *service['command'],

@@ -185,7 +185,7 @@ struct Stray {
 template <const Stray* stray>
 class Straying : public raftcs_sm::StateMachine {
  public:
-  static constexpr raftcs_sm::Type kType{.id = "org.test.straying"};
+  static constexpr auto kType = raftcs_sm::Type{.id = "org.test.straying"};
   void apply(const raftcs_sm::Command& c, raftcs_sm::Answer&) override {
     if (c.index == 50) sum_ += stray->ask();
   }

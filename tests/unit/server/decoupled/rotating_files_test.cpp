@@ -8,7 +8,7 @@ namespace {
 
 template <class Machine>
 struct Decoupled : Machine {
-  static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .flags = RAFTCS_SM_ON_DISK};
+  static constexpr auto kType = raftcs_sm::Type{.id = "org.test.apart", .flags = RAFTCS_SM_ON_DISK};
 };
 
 // Stands for a service that an earlier release has created without a trial restart.

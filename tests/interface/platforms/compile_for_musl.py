@@ -22,6 +22,9 @@ def main() -> int:
         flags = ''.join(re.findall(r' (?:-[DIU]|-std=|-isystem )\S+', entry['command']))
         flags += ' -DSPDLOG_COMPILED_LIB'  # the implementation of spdlog 1.10 needs glibc
         driver = 'cc' if entry['file'].endswith('.c') else 'c++'
+        if driver == 'c++':
+            # msgpack lacks this include, and clang rejects the compile-time checks of spdlog's fmt.
+            flags += ' -include type_traits -DFMT_CONSTEVAL='
         print(entry['file'], flush=True)
         if subprocess.call(f'zig/bin/zig {driver} -target x86_64-linux-musl -w -g0 {flags} '
                            f'-fno-sanitize=undefined -c {entry["file"]} -o musl.o',

@@ -56,9 +56,9 @@ def indexed(seed):
     return replay(seed, tables=1, indexes=1, code_changes=1, nodes=3)
 
 
-def overload(kind):
+def overload(kind, seed=2):
     """A script of tests/sim/sim_table_pressure.cpp, on one node."""
-    return replay(2, nodes=1, clients=1, ops=2, takeovers=0, tables=1, hooks=1, quota_bytes=0,
+    return replay(seed, nodes=1, clients=1, ops=2, takeovers=0, tables=1, hooks=1, quota_bytes=0,
                   tiny_limits=int(kind >= 7), pressure=kind)
 
 
@@ -266,13 +266,13 @@ MUTANTS = [
     Mutant('T5-period', 'a rollback deletes the schedule of a periodic task',
            [('unit_tables', 'ScheduledCalls.*'), overload(3)], ''),
     Mutant('T6', "a query's time comes from its member's clock",
-           [replay(37, tables=1, code_changes=0, nodes=3, nearest_reads=1, pressure=0)], ''),
+           [replay(8, tables=1, code_changes=0, nodes=3, nearest_reads=1, pressure=0)], ''),
     Mutant('T7', 'a full push window is never tried again',
            [('unit_tables', 'Evaluator.*'), overload(9)], ''),
     Mutant('T8', 'calls are not charged for their time', [overload(1)], ''),
     Mutant('T8-queries', 'no further query worker starts',
            [('unit_tables', 'QuerySchedulerTest.*'), overload(2)], ''),
-    Mutant('T8-budget', 'one service uses the admission budget of all', [overload(5)], ''),
+    Mutant('T8-budget', 'one service uses the admission budget of all', [overload(5, seed=1)], ''),
     Mutant('T8-tasks', 'a failing task shares the queue of all timers',
            [('unit_tables', 'FailingTasks.*')], '', 'no simulated task fails after healing'),
     Mutant('T9', 'the commands of an ended session run', [overload(6)], ''),
@@ -282,19 +282,19 @@ MUTANTS = [
     Mutant('T11-keys', 'commands run on although the key table is full',
            [('unit_tables', 'Evaluator.*'), overload(8)], ''),
     Mutant('T12', 'a failed worker start is not retried for an hour',
-           [replay(35, tables=1, worker_faults=1, code_changes=0, pressure=0, ops=20, nodes=3,
+           [replay(76, tables=1, worker_faults=1, code_changes=0, pressure=0, ops=20, nodes=3,
                    witness=0, crashes=1, fault_gap_ms=100, fault_phase_ns=5000000000)], ''),
     Mutant('T13', 'proposed writes do not count against the quota',
            [('unit_tables', 'Quota.*'), replay(1)], ''),
     Mutant('T14', 'a leader runs commands with code that is not active',
            [replay(40, tables=1, code_changes=1, nodes=3)], ''),
-    Mutant('T20', 'code does not maintain an index that it lacks', [indexed(1)], ''),
-    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(2)], ''),
+    Mutant('T20', 'code does not maintain an index that it lacks', [indexed(2)], ''),
+    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(4)], ''),
     Mutant('T22', 'a write during the run of a watched query wakes nobody', [indexed(2)], ''),
-    Mutant('T23', 'watchers share a result that depends on the caller', [indexed(1)], ''),
+    Mutant('T23', 'watchers share a result that depends on the caller', [indexed(2)], ''),
     Mutant('T24', 'a watch forgets the index of its last result', [indexed(11)], ''),
     Mutant('T25', 'an installed snapshot wakes no watcher',
-           [replay(67, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
+           [replay(61, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
     Mutant('T32', 'a change feed forgets which changes it has dropped',
            [('unit_tables', 'Feed.*')], ''),
     Mutant('T33', "a row's second change replaces its saved value",

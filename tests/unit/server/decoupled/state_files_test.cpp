@@ -228,6 +228,21 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   expect_all_the_same();
 }
 
+// The steps of the test above can pass over this moment.
+TEST_F(StateFilesTest, StayCompleteAtTheMomentThatASnapshotIsInstalled) {
+  const uint64_t away = follower();
+  c().kill(away);
+  note(40);
+  snapshots();
+  const json index = status(leader()).at("snapshot_index");
+  c().start(away);
+  ASSERT_TRUE(
+      c().run_until([&] { return status(away).at("snapshot_index") == index; }, 10 * kNsPerSecond));
+  c().isolate(away);
+  c().run(kNsPerSecond);
+  EXPECT_EQ(notes(away), notes(leader()));
+}
+
 // The member reads the received chunks to learn which files it needs.
 TEST_F(StateFilesTest, AreFetchedBeforeASnapshotIsInstalledDespiteAReadError) {
   const uint64_t away = follower(), first = leader();

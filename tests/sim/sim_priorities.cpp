@@ -247,6 +247,10 @@ void SimPriorities::replace(SimNode& leader) {
   if (priority_of(fresh) != priority)
     cluster_.fail("node " + to_string(fresh) +
                   " lacks the priority of the member that it replaces");
+  // A new member that is halted at first leads only once it has recovered (seed 1719949417).
+  await("the new member has not caught up", cluster_.end_bound(),
+        [this] { return cluster_.replicas_equal(); });
+  await_return("after the new member has caught up");
 }
 
 bool SimPriorities::check() {

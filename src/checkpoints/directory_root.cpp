@@ -186,11 +186,15 @@ bool DirectoryRoot::discard_checkpoints(sys::FileSystem& fs, uint64_t keep_from,
   return has_trash;
 }
 
-void DirectoryRoot::empty_trash(sys::FileSystem& fs, uint64_t* budget_bytes) const {
-  for (const std::string& name : names_in(fs, path)) {
+Status DirectoryRoot::empty_trash(sys::FileSystem& fs, uint64_t* budget_bytes) const {
+  RCS_ASSIGN(names, fs.list(path));
+  Status failure;
+  for (const std::string& name : names) {
     if (!name.starts_with(kTrashPrefix)) continue;
-    (void)remove_tree(fs, path + "/" + name, budget_bytes);
+    if (Status removed = remove_tree(fs, path + "/" + name, budget_bytes); !removed.is_ok())
+      failure = std::move(removed);
   }
+  return failure;
 }
 
 Status DirectoryRoot::remove(sys::FileSystem& fs) const {

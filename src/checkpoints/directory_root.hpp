@@ -59,8 +59,8 @@ struct DirectoryRoot {
   bool discard_checkpoints(sys::FileSystem& fs, uint64_t keep_from,
                            const std::set<uint64_t>& held) const;
 
-  // Deletes files until `*budget_bytes` is used up. Null: all of them.
-  void empty_trash(sys::FileSystem& fs, uint64_t* budget_bytes) const;
+  // Deletes files until `*budget_bytes` is used up. Null: all of them. BUSY: it was used up.
+  Status empty_trash(sys::FileSystem& fs, uint64_t* budget_bytes) const;
   // Deletes everything, except an instance whose process is still alive.
   Status remove(sys::FileSystem& fs) const;
 };

@@ -293,8 +293,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
     return upkeep_.backups.was_read(std::move(*part));
   }
   if (!node_.can_take_part()) return;
-  if (const auto* swept = std::get_if<FilesSwept>(&done); swept != nullptr && swept->has_trash)
-    return node_.out.snapshot.push_back(FilesSweep{{}, true});
+  if (const auto* swept = std::get_if<FilesSwept>(&done)) return services_.replicas.swept(*swept);
   if (auto* read = std::get_if<FilesWereRead>(&done))
     return services_.transfers.read(std::move(*read), now);
   if (const auto* read = std::get_if<FilesScrubbed>(&done)) {

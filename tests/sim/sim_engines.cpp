@@ -22,13 +22,12 @@ ServiceNum service_of_root(const std::string& name) {
 }
 
 // Returns the name of something in a service's root that should have been deleted.
-std::string leftover_in(SimDisk& disk, const std::string& root, size_t instances_max,
-                        bool may_have_trash) {
+std::string leftover_in(SimDisk& disk, const std::string& root, size_t instances_max) {
   const auto names = disk.list(root);
   size_t instances = 0;
   for (const std::string& name : *names) {
     const bool is_instance = name.starts_with("instance-");
-    if (name.starts_with("trash-") && !may_have_trash) return name;
+    if (name.starts_with("trash-")) return name;
     if (is_instance && ++instances > instances_max) return name;
     if (is_instance && disk.list(root + "/" + name)->size() > 1) return name + "/next-*";
   }
@@ -105,8 +104,7 @@ std::string Cluster::engine_leftover(SimNode& n) {
     const ServiceNum service = service_of_root(name);
     const std::string root = directory + "/" + name;
     if (service && std::ranges::find(services, service) == services.end()) return root;
-    const std::string found =
-        leftover_in(*disk, root, service ? 1 : 0, n.has_failed_to_empty_trash);
+    const std::string found = leftover_in(*disk, root, service ? 1 : 0);
     if (!found.empty()) return root + "/" + found;
     const auto ids = files::DirectoryRoot{root}.checkpoints(*disk);
     for (const files::CheckpointId& id : *ids)

@@ -308,12 +308,9 @@ void Cluster::run_snapshot_lane(SimNode& n) {
     const CheckScope scope(n.checks.get());
     server::SnapshotJob job = std::move(n.snapshot_jobs.front());
     n.snapshot_jobs.pop_front();
-    const uint64_t errors = n.disk.injected_errors();
     auto done =
         std::make_shared<server::SnapshotDone>(n.snapshot_lane->run(job, [] { return false; }));
     if (n.disk.powered_off()) return crash(n, true);
-    if (const auto* sweep = std::get_if<server::FilesSweep>(&job); sweep && sweep->only_trash)
-      n.has_failed_to_empty_trash = n.disk.injected_errors() != errors;
     note_chunk(n, *done);
     if (const auto* chunk = std::get_if<server::SnapshotChunkWritten>(done.get()))
       if (!chunk->lacks.empty()) hit("a snapshot waited for state files");

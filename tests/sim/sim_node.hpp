@@ -122,7 +122,6 @@ struct SimNode : test::NodeProcess {
   Term led_term;       // it led this term when it was looked at last
   bool promised = false;  // that a minority may fail, when it was looked at last as leader
   std::set<std::pair<ServiceNum, Index>> unused_fetches;  // checkpoints from other members
-  bool has_failed_to_empty_trash = false;                 // at its last attempt
   Index led_last;      // and its log ended here (S4)
   Index led_config;    // and its configuration was this one
   std::map<NodeId, Index> led_match;  // and it counted this of its peers (LR-04)

@@ -533,7 +533,6 @@ Status SimDisk::enter(Call call, const std::string& path, bool change) {
   if (it == fail_at_.end() || it->second.at != count) return Status::ok();
   const raftcs_status_t code = it->second.code;
   fail_at_.erase(it);
-  ++injected_errors_;
   return {code, path + ": injected input/output error"};
 }
 

@@ -80,7 +80,6 @@ class SimDisk final : public sys::FileSystem {
   void fail_nth(Call call, uint64_t nth, raftcs_status_t code = RAFTCS_OK);
   void power_off_after(uint64_t changes);  // calls that change something; then all fail
   void clear_faults();                     // of those two; what is off stays off
-  uint64_t injected_errors() const { return injected_errors_; }
   bool powered_off() const { return powered_off_; }
   void set_capacity(std::optional<uint64_t> bytes) { capacity_bytes_ = bytes; }
   // Changes one durable byte; false when there is none.
@@ -163,7 +162,6 @@ class SimDisk final : public sys::FileSystem {
     raftcs_status_t code = RAFTCS_OK;
   };
   std::map<Call, Fault> fail_at_;
-  uint64_t injected_errors_ = 0;
   Watcher before_sync_;
   uint64_t changes_ = 0;
   uint64_t bytes_written_ = 0;

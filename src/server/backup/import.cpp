@@ -193,7 +193,7 @@ Status Importer::fill(const ImportSource& source, const storage::Identity& ident
   RCS_ASSIGN(copied, copy(source));
   Result<Bytes> checkpoint = first_checkpoint(copied);
   RCS_TRY(checkpoint.status().with_context("the plugin does not accept the data"));
-  if (root_.discard_dead_instances(fs_)) root_.empty_trash(fs_, nullptr);
+  if (root_.discard_dead_instances(fs_)) (void)root_.empty_trash(fs_, nullptr);
   cluster_.advance(kImportedService, kCreationIndex, std::move(*checkpoint));
   return write_node_snapshot(*dir, identity);
 }

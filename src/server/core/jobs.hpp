@@ -413,9 +413,7 @@ struct FilesScrubbed {
   Status status;  // CORRUPT: damaged, and which page
   bool is_over = false;
 };
-struct FilesSwept {
-  bool has_trash = false;  // more than one job may delete
-};
+enum class FilesSwept : uint8_t { done, has_more_trash, failed };
 using SnapshotDone = std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten,
                                   Scrubbed, ReseedMarked, BackupPart, FilesWereRead, FilesScrubbed,
                                   FilesSwept, StaleFeedsUnmarked, DivergenceMarked>;

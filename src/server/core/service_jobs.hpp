@@ -93,6 +93,7 @@ struct ServiceDone {
   std::vector<FilesTaken> files_taken;
   std::vector<ServicesTried> services_tried;
   bool is_dropped = false;
+  Status deletion;          // of a dropped service's files
   bool has_trash = false;   // in the service's directory, for the snapshot thread to delete
   bool is_suspect = false;  // the restored directory was found corrupt earlier
   uint64_t result_bytes = 0;

@@ -6,6 +6,11 @@
 #include <set>
 
 namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kSweepRetryNs = 10 * kNsPerSecond;
+
+}  // namespace
 
 const ServiceReplica* Replicas::find(ServiceNum service) const {
   const auto found = replicas_.find(service);
@@ -33,6 +38,18 @@ void Replicas::drop(ServiceNum service) {
   context_.lags.forget(service);
   early().forget(service);
   node_.out.apart.push_back({service, DiscardInstance{++context_.epoch, true}});
+}
+
+void Replicas::sweep_dropped() {
+  std::set<ServiceNum> there{ServiceNum()};  // a trial may be running under this number
+  for (const auto& [name, info] : node_.services) there.insert(info.num);
+  node_.out.snapshot.push_back(FilesSweep{there, false, ServiceNum(node_.services_made)});
+}
+
+void Replicas::swept(FilesSwept outcome) {
+  if (outcome == FilesSwept::has_more_trash) node_.out.snapshot.push_back(FilesSweep{{}, true});
+  if (outcome == FilesSwept::failed)
+    sweep_again_at_ = std::min(sweep_again_at_, node_.now + kSweepRetryNs);
 }
 
 void Replicas::restored(const std::vector<rsm::Beginning>& services, uint64_t services_made) {
@@ -84,7 +101,8 @@ void Replicas::executed(ServiceNum service, ServiceDone& done) {
     return deliver(service, [&](ServiceReplica& r) {
       if (r.epoch() == done.epoch) r.set_stopped(*done.is_stopped);
     });
-  if (done.has_trash) node_.out.snapshot.push_back(FilesSweep{{}, true});
+  if (done.has_trash) swept(FilesSwept::has_more_trash);
+  if (!done.deletion.is_ok()) swept(FilesSwept::failed);
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
   if (is_current) found->second.executed(done);
@@ -167,6 +185,10 @@ void Replicas::turn() {
 
 void Replicas::tick() {
   for (auto& [service, replica] : replicas_) replica.advance();
+  if (node_.now < sweep_again_at_) return;
+  sweep_again_at_ = Mono::never();
+  sweep_dropped();
+  node_.out.snapshot.push_back(FilesSweep{{}, true});
 }
 
 bool Replicas::is_any_behind() const {
@@ -174,7 +196,7 @@ bool Replicas::is_any_behind() const {
 }
 
 Mono Replicas::next() const {
-  Mono at = Mono::never();
+  Mono at = sweep_again_at_;
   for (const auto& [service, replica] : replicas_) at = std::min(at, replica.next());
   return at;
 }
@@ -459,9 +481,7 @@ const std::shared_ptr<ReadFence>& Replicas::read_fence(ServiceNum service) {
 
 void Replicas::instance_released(ServiceNum service) {
   if (find(service) != nullptr) return node_.out.apart.push_back({service, PruneCheckpoints{}});
-  std::set<ServiceNum> there;
-  for (const auto& [name, info] : node_.services) there.insert(info.num);
-  node_.out.snapshot.push_back(FilesSweep{there, false, ServiceNum(node_.services_made)});
+  sweep_dropped();
 }
 
 void Replicas::screen(std::vector<QueryDone>& queries) {

@@ -21,6 +21,7 @@ class Replicas {
   void applied(const ApplyDone& done);
   // Leaves the query results that the caller has to send in done.queries.
   void executed(ServiceNum service, ServiceDone& done);
+  void swept(FilesSwept outcome);
   void checkpoint_written(CheckpointWritten&& written);
   void dissent_received(NodeId from, const wire::PeerDissent& dissent);
   // The verdict of upkeep/comparison.hpp on this member; service 0 clears it.
@@ -102,6 +103,7 @@ class Replicas {
   void restored(const std::vector<rsm::Beginning>& services, uint64_t services_made);
   void start(const rsm::Beginning& from);
   void drop(ServiceNum service);
+  void sweep_dropped();
   void ask(std::vector<QueryItem> items);
   void retry_or_refuse(ServiceNum service, ServiceDone& done);
   bool was_committed_since_start(Index entry) const;  // false if that is unknown
@@ -113,6 +115,7 @@ class Replicas {
   std::map<ServiceNum, std::shared_ptr<ReadFence>> read_fences_;
   std::map<Pin, std::map<ServiceNum, Index>> pins_;  // also of services that have no replica now
   ServiceNum condemned_;
+  Mono sweep_again_at_ = Mono::never();  // after a deletion has failed
   // The backlogs of directories in the node's snapshot, and in the one that is being written.
   uint64_t snapshot_backlog_bytes_ = 0, next_snapshot_backlog_bytes_ = 0;
 };

@@ -205,7 +205,7 @@ bool ServiceExecutor::on(const DiscardInstance& job, ServiceDone* out) {
   if (incoming_files_) incoming_files_->end();
   incoming_files_.reset();
   if (home_.has_directory()) sweep_instances(out);
-  if (job.is_dropped) (void)home_.home().where.remove_all(*home_.home().fs);
+  if (job.is_dropped) out->deletion = home_.home().where.remove_all(*home_.home().fs);
   out->is_dropped = job.is_dropped;
   return true;
 }

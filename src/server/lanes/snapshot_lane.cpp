@@ -36,10 +36,8 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   if (auto* part = std::get_if<BackupRead>(&job)) return backups_.read(*part);
   if (auto* files = std::get_if<FilesRead>(&job)) return files_.read(*files);
   if (auto* scrub = std::get_if<FilesScrub>(&job)) return files_.scrub(*scrub);
-  if (auto* swept = std::get_if<FilesSweep>(&job)) {
-    if (!swept->only_trash) files_.sweep(swept->there, swept->last);
-    return FilesSwept{swept->only_trash && files_.empty_trash()};
-  }
+  if (auto* sweep = std::get_if<FilesSweep>(&job))
+    return sweep->only_trash ? files_.empty_trash() : files_.sweep(sweep->there, sweep->last);
   auto& chunk_job = std::get<SnapshotWriteChunk>(job);
   const raft::SnapshotChunk& chunk = chunk_job.write.chunk;
   SnapshotChunkWritten done;

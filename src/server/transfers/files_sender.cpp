@@ -18,7 +18,7 @@ constexpr uint64_t kTrashBytesPerJob = 128 << 20;
 
 void FilesSender::remove_dead_trials() {
   const auto root = files::DirectoryRoot::of(files_of(directory_, {}));
-  if (root.discard_dead_instances(fs_)) root.empty_trash(fs_, nullptr);
+  if (root.discard_dead_instances(fs_)) (void)root.empty_trash(fs_, nullptr);
 }
 
 bool FilesSender::has_any() const {
@@ -30,35 +30,40 @@ bool FilesSender::has_any() const {
 
 // Service numbers only grow, so a concurrently created service has a higher one than `last`, and
 // keeps its files.
-void FilesSender::sweep(const std::set<ServiceNum>& there, ServiceNum last) {
+FilesSwept FilesSender::sweep(const std::set<ServiceNum>& there, ServiceNum last) {
   close();
-  if (!last) return;
+  if (!last) return FilesSwept::done;
   const auto names = fs_.list(directory_);
-  if (!names) return;
+  if (!names) return FilesSwept::failed;
+  FilesSwept swept = FilesSwept::done;
   for (const std::string& name : *names) {
     if (!name.starts_with(files::kStateFiles)) continue;
     const ServiceNum service(
         std::strtoull(name.c_str() + std::strlen(files::kStateFiles), nullptr, 10));
     // Trials use this number, and a restore leaves a record there for later services.
     if (!service && (files::is_directory_root(name) || there.empty())) continue;
-    if (service <= last && !there.contains(service))
-      (void)files::remove_entry(fs_, directory_, name);
+    if (service > last || there.contains(service)) continue;
+    if (!files::remove_entry(fs_, directory_, name).is_ok()) swept = FilesSwept::failed;
   }
+  return swept;
 }
 
 // The thread also serves transfers, which must not time out meanwhile.
-bool FilesSender::empty_trash() {
+FilesSwept FilesSender::empty_trash() {
   const auto names = fs_.list(directory_);
-  if (!names) return false;
+  if (!names) return FilesSwept::failed;
+  FilesSwept swept = FilesSwept::done;
   uint64_t budget_bytes = kTrashBytesPerJob;
-  for (const std::string& name : *names)
-    if (files::is_directory_root(name))
-      files::DirectoryRoot{directory_ + "/" + name}.empty_trash(fs_, &budget_bytes);
+  for (const std::string& name : *names) {
+    if (!files::is_directory_root(name)) continue;
+    const files::DirectoryRoot root{directory_ + "/" + name};
+    if (!root.empty_trash(fs_, &budget_bytes).is_ok()) swept = FilesSwept::failed;
+  }
   for (Readers* readers : {&sent_, &scrubbed_})  // a deleted file takes space while it is open
     std::erase_if(readers->open, [](const auto& each) {
       return each.second.id.kind() == files::CheckpointKind::directory;
     });
-  return budget_bytes == 0;
+  return budget_bytes == 0 ? FilesSwept::has_more_trash : swept;
 }
 
 Result<files::CheckpointReader*> FilesSender::reader_of(Readers& readers, ServiceNum service,

@@ -31,11 +31,11 @@ class FilesSender {
   bool has_any() const;  // whether any service has state files
   // Removes the files of dropped services, which remain if the process exited during the drop.
   // `there` lists the existing ones among the services up to `last`.
-  void sweep(const std::set<ServiceNum>& there, ServiceNum last);
+  FilesSwept sweep(const std::set<ServiceNum>& there, ServiceNum last);
   // Deletes the directories of an earlier process's trial instances. Requires: no trial runs.
   void remove_dead_trials();
-  // Deletes a part of what services with their own directory have discarded. True: there is more.
-  bool empty_trash();
+  // Deletes a part of what services with their own directory have discarded.
+  FilesSwept empty_trash();
   void close() {
     sent_.open.clear();
     scrubbed_.open.clear();

@@ -475,7 +475,7 @@ TEST(DirectoryPruning, KeepsHeldCheckpointsAndLiveInstances) {
   const std::string dead = kRoot.create_instance(engine.disk)->path;
   EXPECT_TRUE(kRoot.discard_checkpoints(engine.disk, 30, {10}));
   EXPECT_TRUE(kRoot.discard_dead_instances(engine.disk));
-  kRoot.empty_trash(engine.disk, nullptr);
+  EXPECT_TRUE(kRoot.empty_trash(engine.disk, nullptr).is_ok());
   EXPECT_FALSE(kRoot.discard_dead_instances(engine.disk));
   EXPECT_EQ(*kRoot.checkpoints(engine.disk), (std::vector{held, latest}));
   EXPECT_TRUE(engine.disk.contents(engine.data("1.sst")));

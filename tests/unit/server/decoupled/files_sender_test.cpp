@@ -46,8 +46,24 @@ TEST(FilesSender, SweepsTheFilesOfTheNewestDroppedService) {
   ASSERT_TRUE(disk.make_directories("/data").is_ok());
   for (uint64_t n = 1; n <= 3; ++n)
     ASSERT_TRUE(disk.open(files_of("/data", ServiceNum(n)).path("meta"), sys::OpenMode::create));
-  FilesSender(disk, "/data").sweep({ServiceNum(1)}, ServiceNum(2));
+  EXPECT_EQ(FilesSender(disk, "/data").sweep({ServiceNum(1)}, ServiceNum(2)), FilesSwept::done);
   EXPECT_EQ(*disk.list("/data"), (std::vector<std::string>{"files-1-meta", "files-3-meta"}));
+}
+
+TEST(FilesSender, ReportsAFailedDeletionSoThatItIsRepeated) {
+  sim::SimDisk disk;
+  ASSERT_TRUE(disk.make_directories("/data/files-1-directory/trash-1").is_ok());
+  ASSERT_TRUE(disk.make_directories("/data/files-2-directory").is_ok());
+  FilesSender sender(disk, "/data");
+  disk.fail_nth(sim::Call::remove, 1);
+  EXPECT_EQ(sender.sweep({ServiceNum(1)}, ServiceNum(2)), FilesSwept::failed);
+  disk.fail_nth(sim::Call::remove, 1);
+  EXPECT_EQ(sender.empty_trash(), FilesSwept::failed);
+
+  EXPECT_EQ(sender.sweep({ServiceNum(1)}, ServiceNum(2)), FilesSwept::done);
+  EXPECT_EQ(sender.empty_trash(), FilesSwept::done);
+  EXPECT_EQ(*disk.list("/data"), std::vector<std::string>{"files-1-directory"});
+  EXPECT_TRUE(disk.list("/data/files-1-directory")->empty());
 }
 
 }  // namespace

@@ -63,8 +63,9 @@ Status remove_within(sys::FileSystem& fs, const std::string& path, uint64_t* bud
   if (!info) return info.status().code() == RAFTCS_ERR_NOT_FOUND ? Status::ok() : info.status();
   if (info->kind != sys::FileInfo::Kind::directory) {
     const uint64_t cost = name_bytes + (info->links == 1 ? info->allocated_bytes : 0);
+    RCS_TRY(fs.remove(path));  // a failure costs nothing, or it would look like progress
     if (budget_bytes != nullptr) *budget_bytes -= std::min(*budget_bytes, cost);
-    return fs.remove(path);
+    return Status::ok();
   }
   RCS_ASSIGN(names, fs.list(path));
   const std::string prefix = path + "/";

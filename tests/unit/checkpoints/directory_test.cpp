@@ -467,6 +467,16 @@ TEST_F(DirectoryReceiving, RefusesAFileWithOtherBytes) {
 
 // --- the root -----------------------------------------------------------------------------------
 
+TEST(DirectoryPruning, AFailedDeletionUsesNoBudget) {
+  sim::SimDisk disk;
+  ASSERT_TRUE(disk.make_directories(kRoot.path + "/trash-1").is_ok());
+  ASSERT_TRUE(disk.open(kRoot.path + "/trash-1/1.sst", sys::OpenMode::create));
+  uint64_t budget_bytes = 1;
+  disk.fail_nth(sim::Call::remove, 1);
+  EXPECT_EQ(kRoot.empty_trash(disk, &budget_bytes).code(), RAFTCS_ERR_IO);
+  EXPECT_EQ(budget_bytes, 1u);
+}
+
 TEST(DirectoryPruning, KeepsHeldCheckpointsAndLiveInstances) {
   EngineOnDisk engine;
   const CheckpointId held = *engine.seal(10, first_files());

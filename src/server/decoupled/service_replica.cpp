@@ -152,8 +152,9 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
 
 void ServiceReplica::restart() {
   if (phase() == ReplicaPhase::fetching_files) return;
+  // The last failure may have been early in a replay, and reads may have seen later entries.
   if (const auto* halted = std::get_if<Halted>(&phase_))
-    return restore({halted->fault.entry, node_.now, halted->fault}, true);
+    return restore({backlog_.last(), node_.now, halted->fault}, true);
   restore({backlog_.last(), node_.now}, fault().has_value());
 }
 
@@ -264,8 +265,11 @@ void ServiceReplica::executed(ServiceDone& done) {
   if (has_progressed && !done.audit && done.applied > executed_to_)
     checkpoints_.add_work(done.took_ns);
   executed_to_ = std::max(executed_to_, done.applied);
-  if (const auto* restoring = std::get_if<Restoring>(&phase_))
+  if (auto* restoring = std::get_if<Restoring>(&phase_)) {
+    if (restoring->fault && done.applied >= std::max(restoring->fault->entry, Index(1)))
+      restoring->fault.reset();
     if (done.applied >= restoring->until) enter(Running{});
+  }
 
   if (done.audit) replies_.audit.recall(*done.audit, checkpoints_.latest().at);
   for (rsm::Answers& answers : done.answers) {

@@ -48,10 +48,12 @@ std::vector<raft::Contender> Handover::contenders() const {
   return all;
 }
 
-const raft::Member* Handover::best_successor(const std::optional<raft::Handicap>& worst) const {
+const raft::Member* Handover::best_successor(HandoverReason reason,
+                                             const std::optional<raft::Handicap>& worst) const {
   std::vector<raft::Contender> all = contenders();
   if (worst) std::erase_if(all, [&](const auto& each) { return each.handicap > *worst; });
-  for (raft::Contender& each : all) each.was_tried = tried_.contains(each.id);
+  if (const Backoff& last = backoff(reason); node_.now < last.until + kHandoverForgetNs)
+    for (raft::Contender& each : all) each.was_tried = last.tried.contains(each.id);
   const raft::Contender* best = raft::best_contender(all);
   return best == nullptr ? nullptr : raft::find_member(node_.raft.membership(), best->id);
 }
@@ -69,7 +71,7 @@ raft::Refusal Handover::transfer_to(NodeId target, HandoverReason reason, Mono n
   if (now >= last.until + kHandoverForgetNs) last = {};
   const PauseBounds bounds = pause_bounds(reason, node_.options.election_timeout_ns);
   const DurationNs pause_ns = std::max(bounds.min_ns, std::min(2 * last.pause_ns, bounds.max_ns));
-  last = {.target = target, .pause_ns = pause_ns, .until = now + pause_ns};
+  last = {.target = target, .pause_ns = pause_ns, .until = now + pause_ns, .tried = last.tried};
   return node_.raft.transfer_leadership(target, now);
 }
 
@@ -77,11 +79,13 @@ bool Handover::transfer_to_best(HandoverReason reason, Mono now,
                                 const std::optional<raft::Handicap>& worst) {
   if (!node_.can_take_part() || !node_.leads()) return false;
   if (node_.raft.status().transfer_target) return true;
-  const raft::Member* best = best_successor(worst);
+  const raft::Member* best = best_successor(reason, worst);
   if (best == nullptr) return false;
   const NodeId target = best->id;
-  if (!tried_.insert(target).second) tried_ = {target};  // all were tried, so start another round
-  return transfer_to(target, reason, now) == raft::Refusal::none;
+  const raft::Refusal refusal = transfer_to(target, reason, now);
+  std::set<NodeId>& tried = backoff(reason).tried;
+  if (!tried.insert(target).second) tried = {target};  // all were tried, so start another round
+  return refusal == raft::Refusal::none;
 }
 
 // A leader that loses its vote hands over as soon as that is committed.
@@ -102,7 +106,7 @@ void Handover::leader_changed(Mono now) {
 
 // A node that leads again may have to leave at once, as when it hands back during a deployment.
 void Handover::lost_leadership() {
-  tried_.clear();
+  for (Backoff& each : backoffs_) each.tried.clear();
   end_backoff(HandoverReason::urgent);
   end_backoff(HandoverReason::code);
 }

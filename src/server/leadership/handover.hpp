@@ -38,7 +38,8 @@ class Handover {
   // Returns the reachable voters with valid data.
   std::vector<raft::Contender> contenders() const;
   // Returns the best target (raft/ranking.hpp) whose handicap is at most `worst`, or null.
-  const raft::Member* best_successor(const std::optional<raft::Handicap>& worst = {}) const;
+  const raft::Member* best_successor(HandoverReason reason = HandoverReason::urgent,
+                                     const std::optional<raft::Handicap>& worst = {}) const;
   // Whether a voter is available that does not refuse leadership, as a drained one does.
   bool has_willing_successor() const;
 
@@ -48,10 +49,10 @@ class Handover {
   void end_backoff(HandoverReason reason) { backoff(reason) = {}; }
 
   raft::Refusal transfer_to(NodeId target, HandoverReason reason, Mono now);
-  // Repeated calls try each voter in turn. Returns true while a transfer is in progress.
+  // Repeated calls for one reason try each voter in turn. Returns true during a transfer.
   bool transfer_to_best(HandoverReason reason, Mono now,
                         const std::optional<raft::Handicap>& worst = {});
-  void forget_tried_voters() { tried_.clear(); }
+  void forget_tried_voters() { backoff(HandoverReason::urgent).tried.clear(); }
   // For a leader that cannot wait for a transfer. The others elect its successor.
   void step_down(Mono now) { node_.raft.step_down(now); }
 
@@ -65,6 +66,7 @@ class Handover {
     DurationNs pause_ns = 0;
     Mono until{};
     Mono settled_at = Mono::never();  // if the target still leads then
+    std::set<NodeId> tried{};         // without success, in this leadership
   };
 
   Backoff& backoff(HandoverReason reason) { return backoffs_.at(static_cast<size_t>(reason)); }
@@ -75,7 +77,6 @@ class Handover {
   NodeState& node_;
   const StorageLatency& latency_;
   std::array<Backoff, kHandoverReasons> backoffs_;
-  std::set<NodeId> tried_;  // without success, in this leadership
 };
 
 }  // namespace raftcs::server

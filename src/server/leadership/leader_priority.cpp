@@ -89,7 +89,7 @@ void LeaderPriority::hand_over_if_better(Mono now) {
   if (!node_.has(Trouble::service) || now < known_at) return;
   if (!handover_.is_due(HandoverReason::service_fault, now) || node_.stopping) return;
   const raft::Handicap worst{.unserved = node_.unserved_services() - 1};
-  const raft::Member* best = handover_.best_successor(worst);
+  const raft::Member* best = handover_.best_successor(HandoverReason::service_fault, worst);
   if (best == nullptr) return;
   node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +
                                          ": " + node_.why(Trouble::service).text());

@@ -107,6 +107,22 @@ TEST_F(Ranking, AStopSkipsADrainedVoterWhosePriorityIsBelowTheLeaders) {
   EXPECT_EQ(successor(), near_);
 }
 
+TEST_F(Ranking, ADrainIgnoresThatATransferForASlowDiskHasFailed) {
+  write_beside_a_distant_second_best(0);
+  for (const uint64_t id : {near_, far_}) ASSERT_TRUE(c().admin(id, "drain").status.is_ok());
+  c().slow_log(first_, 50 * kMs);
+  const auto target = [&] { return c().node(first_).raft().status().transfer_target; };
+  for (int i = 0; i < 200 && !target(); ++i) write_for(100 * kMs);
+  ASSERT_EQ(target(), NodeId(far_));
+  write_for(2 * kTimeoutNs);
+  c().slow_log(first_, 0);
+  for (const uint64_t id : {near_, far_})
+    ASSERT_TRUE(c().admin(id, "drain", R"({"on":false})").status.is_ok());
+  write_for(4 * kNsPerSecond);
+  ask("drain", json::object());
+  EXPECT_EQ(successor(), far_);
+}
+
 TEST_F(Ranking, AVoterThatStoresEntriesWithoutApplyingThemRanksLast) {
   c().hold_apply(far_);
   write_beside_a_distant_second_best(0);

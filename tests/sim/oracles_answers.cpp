@@ -36,11 +36,12 @@ std::optional<Cluster::Answer> Cluster::note_answers(SimNode& n, const Bytes& fr
                         : stored != nullptr && stored->installed ? stored->index
                                                                  : Index();
     if (m.term == n.led_term) n.just_acked[m.from] = std::max(n.just_acked[m.from], acked);
-    if (ack == nullptr) continue;
+    if (ack == nullptr && stored == nullptr) continue;
     // A leader cannot tell a delayed reply of a lost disk from a sign of life (seed 102331).
     SimNode& sender = node(m.from);
     if (sender.wiped && (!sender.up || sender.incarnation != envelope.incarnation))
       sender.lost_at = now_;
+    if (ack == nullptr) continue;
     const auto sent = rounds_.find({n.id.value, m.term.value, ack->round});
     if (sent == rounds_.end()) continue;
     Mono& heard = heard_[{n.id, m.from, envelope.incarnation}];

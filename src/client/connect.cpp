@@ -127,6 +127,7 @@ void Core::ask(Session& s, Mono now) {
   s.who.cluster = link.welcome.cluster;
   s.cluster = link.cluster;
   s.search.met_own_cluster();
+  if (s.who.is_created()) s.search.race.answered_by(link.endpoint);
   if (const Way to = detours_.redirect_of(link, now); !to.empty() && s.search.has_credit()) {
     detach(s, Fate::released, now);
     retry(s, to, 0, now);

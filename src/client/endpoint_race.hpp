@@ -12,6 +12,7 @@
 // The member that served the session last may be the only one that a firewall lets through, and a
 // round of the others can outlast the session. So while any attempt gets no answer, that member is
 // asked for the leader again and again. It wins only if it leads or relays, so it hides no others.
+// A resumed session has no such member, and takes the first one that answers.
 #pragma once
 
 #include <algorithm>
@@ -44,6 +45,9 @@ class EndpointRace {
 
   // Keeps only the last member. A session ends this way, so it must not allocate.
   void end() { *this = EndpointRace(std::move(last_member_)); }
+  void answered_by(const std::string& member) {
+    if (last_member_.empty()) last_member_ = member;
+  }
   // Dials the last member, unless the current attempt goes there.
   void redial(const Session& s, const Links& links, Outputs& out, Mono now) const;
   // Returns a link that reaches the leader at or through the last member, or null.
@@ -57,7 +61,7 @@ class EndpointRace {
   State state_ = State::idle;
   size_t dialed_ = 0;
   Mono next_at_ = Mono::never();
-  std::string last_member_;  // its address; empty: the session was never bound
+  std::string last_member_;  // its address; empty: there is none yet
   Mono redial_at_ = Mono::never();
 };
 

@@ -41,11 +41,16 @@ struct OnlyMember : World {
   enum class Firewall { drops, rejects };
   enum class Member { down, without_leader, relaying, leading };
 
-  OnlyMember(Firewall kind, uint64_t seed) : World(seed), firewall(kind) {
+  OnlyMember(Firewall kind, uint64_t seed, const Bytes* token = nullptr)
+      : World(seed), firewall(kind) {
     members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
     for (uint64_t id = 3; id <= 5; ++id)
       members.push_back({NodeId(id), "tcp://blocked:" + std::to_string(id), true});
     s = engine.add(options_for({kB}));
+    if (token != nullptr) {
+      EXPECT_TRUE(engine.resume(s, *token, now).is_ok());
+      return;
+    }
     engine.open(s, now);
     serve(last_link());
     run(2 * kNsPerSecond);
@@ -100,6 +105,18 @@ TEST(Detours, TheLastMemberThatWorkedIsRetriedConcurrentlyWithBlockedOnes) {
         EXPECT_TRUE(w.is_connected()) << "down for " << step * 250 << " ms";
       }
     }
+  }
+}
+
+TEST(Detours, AResumedSessionRetriesTheFirstMemberThatAnswered) {
+  using enum OnlyMember::Member;
+  OnlyMember earlier(OnlyMember::Firewall::drops, 1);
+  const Bytes token = *earlier.engine.export_session(earlier.s);
+  for (uint64_t step = 1; step <= 24; ++step) {
+    OnlyMember w(OnlyMember::Firewall::drops, step, &token);
+    w.pass(static_cast<DurationNs>(step) * 250 * kMs, without_leader);
+    w.pass(2 * kNsPerSecond, relaying);
+    EXPECT_TRUE(w.is_connected()) << "without a leader for " << step * 250 << " ms";
   }
 }
 

@@ -7,10 +7,13 @@
 
 namespace raftcs::server {
 
-void CodeLeadership::consider(const std::vector<Successor>& successors, size_t running_services) {
+void CodeLeadership::consider(const std::vector<Successor>& successors,
+                              const OwnServices& services) {
   if (!node_.serving() || node_.stopping) return;
   if (!handover_.is_due(HandoverReason::code, node_.now)) return;
-  const uint64_t own = node_.unserved_services();
+  // The previous leader may have counted on this one to activate the undecided services. Handing
+  // back before the reports are in would repeat for as long as a voter is down.
+  const uint64_t own = std::max(node_.unserved_services(), services.undecided) - services.undecided;
   const bool is_last_resort = node_.drain == Drain::last_resort;
   const std::vector<raft::Contender> voters = node_.raft.contenders();
   std::vector<raft::Contender> ranked;
@@ -24,7 +27,7 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
     };
     const bool relieves =
         is_last_resort && !one.is_drained &&
-        static_cast<size_t>(std::ranges::count_if(successors, runs_service)) >= running_services;
+        static_cast<size_t>(std::ranges::count_if(successors, runs_service)) >= services.running;
     const bool wins_tie = one.activates || relieves;
     const auto voter = std::ranges::find(voters, one.id, &raft::Contender::id);
     const bool is_better = unserved < own || (unserved == own && wins_tie);

@@ -22,12 +22,16 @@ struct Successor {
   bool is_drained = false;
 };
 
+struct OwnServices {
+  size_t running = 0;
+  uint64_t undecided = 0;  // see DeploymentPlan::awaits_reports
+};
+
 class CodeLeadership {
  public:
   CodeLeadership(NodeState& node, Handover& handover) : node_(node), handover_(handover) {}
 
-  void consider(const std::vector<Successor>& successors,
-                size_t running_services);  // those of all services
+  void consider(const std::vector<Successor>& successors, const OwnServices& services);
 
  private:
   NodeState& node_;

@@ -324,7 +324,10 @@ void TableServices::step_commands() {
   const auto running_services = std::ranges::count_if(services_, [](const auto& each) {
     return each.second.member_code().report().can_run_commands;
   });
-  leadership_.consider(successors, static_cast<size_t>(running_services));
+  const auto undecided_services = std::ranges::count_if(
+      services_, [](auto& each) { return each.second.deployer().awaits_reports(); });
+  leadership_.consider(successors, {.running = static_cast<size_t>(running_services),
+                                    .undecided = static_cast<uint64_t>(undecided_services)});
 }
 
 // --- queries ------------------------------------------------------------------------------------

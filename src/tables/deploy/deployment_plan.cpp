@@ -49,7 +49,9 @@ class DeploymentPlanner {
       writes_.raw(of_indexes.data(), of_indexes.size());
     }
     if (record_ == before_ && writes_.size() == 0)
-      return {.activators = activators().empty() ? stand_ins() : activators(), .next = next_step()};
+      return {.activators = activators().empty() ? stand_ins() : activators(),
+              .awaits_reports = awaits_reports(),
+              .next = next_step()};
     ++record_.revision;
     append_record(&writes_, record_);
     return {.writes = writes_.take_bytes(), .next = "The leader is recording a change."};
@@ -397,6 +399,14 @@ class DeploymentPlanner {
           may_take_over(member, member.report->running))
         all.push_back(member.id);
     return all;
+  }
+
+  // Requires: the plan has no writes.
+  bool awaits_reports() const {
+    if (has_predecessor(leader()) || is_undecided(leader()) || count_voters(is_undecided) == 0)
+      return false;
+    return (view_.file != nullptr && mandate_of(view_.file->digest)) ||
+           (view_.running != nullptr && may_take_over(leader(), view_.running->digest));
   }
 
   // Requires: the plan has no writes.

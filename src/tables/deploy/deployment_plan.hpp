@@ -36,6 +36,8 @@ struct DeploymentPlan {
   Bytes writes{};
   // Only a leader that has the code can activate it. These voters would do so.
   std::vector<NodeId> activators{};
+  // The leader lacks the active code, and may activate its own once all voters have reported.
+  bool awaits_reports = false;
   std::string next{};  // what happens next, in one sentence for an operator
 };
 

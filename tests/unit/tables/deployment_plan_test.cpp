@@ -106,6 +106,20 @@ TEST_F(DeploymentPlan, ALeaderThatWaitsForAReportKeepsLeading) {
   EXPECT_EQ(settle("BB-"), "B");
 }
 
+TEST_F(DeploymentPlan, ALeaderAwaitsReportsOnlyIfItsOwnCodeMayBecomeActive) {
+  keeps_copies = false;
+  settle("AAAAA");
+  EXPECT_EQ(settle("A????"), "A");
+  EXPECT_FALSE(plan.awaits_reports);
+  EXPECT_EQ(settle("B????"), "A");
+  EXPECT_TRUE(plan.awaits_reports);
+  EXPECT_EQ(settle("BAAAA"), "A");
+  EXPECT_FALSE(plan.awaits_reports);
+  EXPECT_EQ(settle("BBBBA"), "B");
+  EXPECT_EQ(settle("????A", 4), "B");
+  EXPECT_FALSE(plan.awaits_reports);
+}
+
 TEST_F(DeploymentPlan, AMajorityDoesNotRestartTheBuildOfAcceptedCode) {
   const auto building = [&] { return tables::IndexCatalog::of(rows->tree()).pending_digest(); };
   settle("TTTTT");

@@ -12,7 +12,7 @@ void CodeLeadership::consider(const std::vector<Successor>& successors,
   if (!node_.serving() || node_.stopping) return;
   if (!handover_.is_due(HandoverReason::code, node_.now)) return;
   // The previous leader may have counted on this one to activate the undecided services. Handing
-  // back before the reports are in would repeat for as long as a voter is down.
+  // back before that is decided would repeat for as long as a voter is down.
   const uint64_t own = std::max(node_.unserved_services(), services.undecided) - services.undecided;
   const bool is_last_resort = node_.drain == Drain::last_resort;
   const std::vector<raft::Contender> voters = node_.raft.contenders();

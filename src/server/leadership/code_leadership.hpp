@@ -24,7 +24,7 @@ struct Successor {
 
 struct OwnServices {
   size_t running = 0;
-  uint64_t undecided = 0;  // see DeploymentPlan::awaits_reports
+  uint64_t undecided = 0;  // see Deployer::is_undecided
 };
 
 class CodeLeadership {

@@ -160,6 +160,10 @@ std::optional<bool> Deployer::is_file_everywhere() {
   return true;
 }
 
+bool Deployer::is_undecided() const {
+  return term_.plan.awaits_reports || (!code_.report().can_run_commands && !writes().empty());
+}
+
 void Deployer::lead() {
   const std::vector<tables::MemberView> members = survey();
   if (term_.planned_for != members) {

@@ -37,7 +37,8 @@ class Deployer {
   // These require: this node leads.
   const Bytes& writes() const { return term_.plan.writes; }  // valid after step()
   const std::vector<Successor>& successors() const { return term_.successors; }
-  bool awaits_reports() const { return term_.plan.awaits_reports; }
+  // Whether it lacks the active code, and waits for reports or for a write that may change that.
+  bool is_undecided() const;
   // Also takes the id of declarations. Returns that, or the whole digest.
   Result<std::string> accept(const std::string& digest_prefix);
   bool is_accepting() const { return !term_.accepted.empty(); }

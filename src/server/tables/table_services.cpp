@@ -325,7 +325,7 @@ void TableServices::step_commands() {
     return each.second.member_code().report().can_run_commands;
   });
   const auto undecided_services = std::ranges::count_if(
-      services_, [](auto& each) { return each.second.deployer().awaits_reports(); });
+      services_, [](auto& each) { return each.second.deployer().is_undecided(); });
   leadership_.consider(successors, {.running = static_cast<size_t>(running_services),
                                     .undecided = static_cast<uint64_t>(undecided_services)});
 }

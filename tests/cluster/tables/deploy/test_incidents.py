@@ -176,6 +176,37 @@ class Faults(Case):
         cluster.wait('the other service', lambda: cluster.caller.service('other').version() == 2)
         cluster.call('fill')
 
+    def test_a_hotfix_becomes_active_on_a_leader_that_lacks_the_code_of_another_service(self):
+        def other(version):
+            return app(version).replace(b'test.app', b'test.other')
+
+        def await_other(*states):
+            cluster.wait(f'the states {states}', lambda: states == tuple(
+                each['state'] for each in cluster.listing('other')['members']))
+
+        cluster = self.enterContext(AppCluster(3))
+        for node in 1, 2, 3:
+            cluster.install(node, 'other.run', other(1))
+        cluster.begin(*3 * [app(1)])
+        self.assert_runs(cluster, app(1))
+        cluster.wait('the other service',
+                     lambda: cluster.cli('deployment', 'list', 'other').returncode == 0)
+        cluster.wait('its files', lambda: all(
+            each['had_active'] for each in cluster.listing('other')['members']))
+        for node in 2, 3:
+            cluster.install(node, 'app.run', app(2))
+        cluster.await_states('superseded', 'active', 'active')
+        for node in 1, 3:
+            cluster.install(node, 'other.run', other(2))
+        await_other('active', 'superseded', 'active')
+
+        cluster.servers[2].stop()
+        cluster.servers[3].kill()
+        cluster.install(2, 'app.run', app(3))
+        cluster.servers[2].start()
+        cluster.await_states('superseded', 'active', 'unreachable')
+        self.assertEqual(cluster.call('version'), 3)
+
     def test_health_names_different_files(self):
         cluster = self.enterContext(AppCluster(3))
         cluster.begin(*3 * [app(1)], witness=3)

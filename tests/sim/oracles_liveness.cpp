@@ -1,5 +1,6 @@
 // oracles_liveness.cpp: that it ends after healing, and is quiet then (L1..L9).
 #include <algorithm>
+#include <bit>
 #include <limits>
 #include <sstream>
 
@@ -11,6 +12,8 @@ namespace {
 
 constexpr DurationNs kCalmNs = 20 * kNsPerSecond;
 constexpr uint64_t kTermsAfterHealing = 2;
+// The pause after a failed transfer to a higher priority, on the fastest of clocks. It doubles.
+constexpr DurationNs kFirstPriorityPauseNs = 4'500 * kNsPerMs;
 // A process that was resumed keeps new commands back for what its token names and nobody asks for
 // again, as long as its session may be silent.
 constexpr DurationNs kClaimNs = 30 * kNsPerSecond;
@@ -247,25 +250,39 @@ void Cluster::phase_ended() {
 
 // L7: whatever the frozen nodes have tried, the others have not kept losing their leader.
 void Cluster::check_terms() {
+  if (leader_at_ == Mono::never()) return;
   // Who campaigned on a slow disk before there was a leader is heard when its vote is written: it
   // ends that leader's term, and the election after it may be split (seed 1003457). Who cannot
   // apply hands over. Who slept while it was asked to take over does so late (seed 1402745).
   const auto faulty = static_cast<uint64_t>(std::ranges::count_if(nodes_, [](const auto& n) {
     return n->frozen == Frozen::slow_disk || n->frozen == Frozen::stands;
   }));
+  // An idle leader cannot know that a preferred voter's disk is slow, so each attempt to hand over
+  // to that voter causes such an election (seed 1728966878).
+  const bool is_slow_preferred = std::ranges::any_of(nodes_, [](const auto& n) {
+    if (!n->up || n->frozen != Frozen::slow_disk) return false;
+    const raft::Membership& all = n->node->raft().membership();
+    const raft::Member* self = raft::find_member(all, n->id);
+    return self != nullptr && std::ranges::any_of(all.members, [self](const raft::Member& each) {
+             return each.priority < self->priority;
+           });
+  });
+  const auto pauses = static_cast<uint64_t>((now_ - leader_at_) / kFirstPriorityPauseNs);
+  const auto attempts = static_cast<uint64_t>(is_slow_preferred ? std::bit_width(pauses + 1) : 0);
   // Where a leader is stopped in the middle of a replacement, the one that leaves may have to lead
   // until that is committed, and then somebody else does (seed 8901018).
   // Leadership also follows the reports about code, and those may be out of date (seed 100287).
   // Each node that was still stopping may transfer leadership once (seed 234).
   const std::pair<const char*, uint64_t> more[] = {
       {"terms for a faulty member", kTermsAfterHealing * faulty},
+      {"terms for a slow preferred voter", kTermsAfterHealing * attempts},
       {"terms for transfers", p_.transfers || p_.drains || p_.churn ? kTermsAfterHealing : 0},
       {"terms for deployments", p_.code_changes ? kTermsAfterHealing : 0},
       {"terms for stops", stops_pending_}};
   uint64_t last = settled_term_.value + kTermsAfterHealing;
   for (const auto& [cause, terms] : more) last += terms;
   for (const auto& n : nodes_) {
-    if (!n->up || leader_at_ == Mono::never()) continue;
+    if (!n->up) continue;
     const Term term = n->node->raft().term();
     for (const auto& [cause, terms] : more)
       if (term.value + terms > last) excuse(cause);

@@ -382,6 +382,8 @@ void draw_tables(Profile* p) {
     p->pressure = static_cast<uint32_t>(Pressure::spike);
     // Less than the minimum of limits.inflight_bytes admits too few calls to keep a worker busy.
     if (p->inflight_bytes > 0) p->inflight_bytes = 64 << 10;
+    // A budget of a few bytes lets the worker idle during each commit (seed 1316720115).
+    p->bounds.proposal_budget_bytes_min = server::Bounds().proposal_budget_bytes_min;
   }
   if (p->pressure != 0 && !p->hooks && !p->code_changes && r.chance(0.5))
     p->pressure = static_cast<uint32_t>(Pressure::access);

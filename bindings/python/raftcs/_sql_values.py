@@ -3,9 +3,10 @@ what a program has registered there holds here too.
 """
 from __future__ import annotations
 
-import math
 import re
 import sqlite3
+import weakref
+from functools import cached_property
 from sqlite3 import PARSE_COLNAMES, PARSE_DECLTYPES, OperationalError, ProgrammingError
 from typing import (Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple, Union,
                     cast)
@@ -76,34 +77,36 @@ class Reader:
 
     def row(self, values: Tuple[Value, ...], text_factory: Converter) -> Tuple[Any, ...]:
         """One row."""
-        return tuple([_value(value, name, converter, text_factory)
+        return tuple([self._value(value, name, converter, text_factory)
                       for value, name, converter in zip(values, self._names, self._converters)])
 
+    def _value(self, value: Value, name: str, converter: Optional[Converter],
+               text_factory: Converter) -> Any:
+        if value is None:
+            return None
+        if converter is not None:
+            raw = bytes(value) if isinstance(value, bytes) else self._as_text(value).encode()
+            return converter(raw) if raw else None
+        if isinstance(value, NotUtf8):
+            if text_factory is str:
+                raise OperationalError(f"Could not decode to UTF-8 column '{name}' with text "
+                                       f"'{value.decode(errors='replace')}'")
+            return text_factory(bytes(value))
+        if text_factory is not str and isinstance(value, str):
+            return text_factory(value.encode())
+        return value
 
-def _value(value: Value, name: str, converter: Optional[Converter], text_factory: Converter) -> Any:
-    if value is None:
-        return None
-    if converter is not None:
-        raw = bytes(value) if isinstance(value, bytes) else _as_text(value).encode()
-        return converter(raw) if raw else None
-    if isinstance(value, NotUtf8):
-        if text_factory is str:
-            raise OperationalError(f"Could not decode to UTF-8 column '{name}' with text "
-                                   f"'{value.decode(errors='replace')}'")
-        return text_factory(bytes(value))
-    if text_factory is not str and isinstance(value, str):
-        return text_factory(value.encode())
-    return value
-
-
-def _as_text(value: Value) -> str:
-    """As SQLite writes a number."""
-    if not isinstance(value, float):
+    def _as_text(self, value: Value) -> str:
+        """Asks SQLite to write a float, because the digits depend on its version."""
+        if isinstance(value, float):
+            return str(self._sqlite.execute("select cast(? as text)", (value,)).fetchone()[0])
         return str(value)
-    if math.isinf(value):
-        return "-Inf" if value < 0 else "Inf"
-    digits, e, exponent = format(value or 0.0, ".15g").partition("e")  # zero has no sign
-    return digits + ("" if "." in digits else ".0") + e + exponent
+
+    @cached_property
+    def _sqlite(self) -> sqlite3.Connection:
+        database = sqlite3.connect(":memory:", check_same_thread=False)
+        weakref.finalize(self, database.close)
+        return database
 
 
 def _folded(name: str) -> str:

@@ -14,7 +14,7 @@ package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 s
 clang_gcc_option() { echo "--gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")"; }
 
 # configure PRESET DIRECTORY CMAKE_OPTION...: large unity batches and less garbage collection in g++
-# trade memory for time. Warnings are errors only with the compilers that CI uses.
+# trade memory for time. Warnings are errors only with the compilers and libraries that CI uses.
 configure() {
   local preset=$1 directory=$2 flags=${CXXFLAGS:-} compiler werror=OFF
   shift 2
@@ -24,7 +24,7 @@ configure() {
   elif [[ $preset =~ ^(asan|tsan|clang|fuzz)$ ]]; then
     flags+=" $(clang_gcc_option)"
   fi
-  if [[ $("${CXX:-c++}" -dumpfullversion 2>/dev/null) == 16.2.* && $(uname -m) == x86_64 &&
+  if [[ $("${CXX:-c++}" -dumpfullversion 2>/dev/null) == 16.2.* && $cache == */debian-12-x86_64 &&
         $(javac -version 2>/dev/null || echo javac 17.) == 'javac 17.'* ]]; then
     werror=ON
   fi

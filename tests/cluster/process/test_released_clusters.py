@@ -18,6 +18,7 @@ import raftcs
 
 SAMPLES = ROOT / 'tests/interface/released/clusters'
 RELEASES = ('0.3', '0.4', '0.5', '0.6', '0.7', '0.8', '0.9')
+SAMPLES_SQLITE = '3.40.1'
 LEVEL_FLOOR = 11
 NODES = (1, 2, 3)
 TIMEOUT_MS = 60_000
@@ -34,6 +35,16 @@ class ReleasedClusters(unittest.TestCase):
     def install_plugins(self, cluster: Members) -> None:
         support.plugins_only(cluster.plugins, ('sql.so', 'counter.so'))
         shutil.copy(BUILD / 'plugins-hostile/sum_1.so', Path(cluster.plugins, 'sum.so'))
+
+    def require_sqlite_of_samples(self) -> None:
+        """A node refuses to replay the samples with another SQLite, as its results may differ."""
+        with Members(1) as cluster:
+            self.install_plugins(cluster)
+            cluster.found()
+            version = cluster.must('-o', 'csv', 'sql', 'select sqlite_version()').stdout.split()[-1]
+        self.assertRegex(version, r'^3\.\d+\.\d+$')
+        if version != SAMPLES_SQLITE:
+            self.skipTest(f'the samples need SQLite {SAMPLES_SQLITE}, and sql.so has {version}')
 
     def check_first_replies(self, cluster: Members, expected: dict[str, Any]) -> None:
         """Each command has an idempotency key. In the log's tail, the replay gives its reply."""
@@ -60,6 +71,7 @@ class ReleasedClusters(unittest.TestCase):
             self.assertNotIn('diverged', server.text())
 
     def test_three_killed_members_recover(self) -> None:
+        self.require_sqlite_of_samples()
         for release in RELEASES:
             with self.subTest(release), Members(len(NODES)) as cluster:
                 expected = self.unpack(cluster, release)
@@ -71,6 +83,7 @@ class ReleasedClusters(unittest.TestCase):
                 self.check_data(cluster, expected)
 
     def test_an_archive_is_restored(self) -> None:
+        self.require_sqlite_of_samples()
         for release in RELEASES:
             with self.subTest(release), Members(1) as cluster:
                 expected = self.unpack(cluster, release)

@@ -211,8 +211,9 @@ constexpr uint32_t kLevelLease = 11;        // configurations with a leader leas
 constexpr uint32_t kLevelKeyMatching = 12;  // KeyScope, CallFingerprint and CommandName::user
 constexpr uint32_t kLevelSecuredBackups = 12;  // backups have format 4 in a secured cluster
 constexpr uint32_t kLevelSessionReads = 12;    // Transaction::relies_on_session
-constexpr uint32_t kLevelFloor = 11;  // no leader serves below it; every member applies all levels
-constexpr uint32_t kLevelMax = 12;
+constexpr uint32_t kLevelFeedHistory = 13;     // each leadership gives a change feed a new id
+constexpr uint32_t kLevelFloor = 12;  // no leader serves below it; every member applies all levels
+constexpr uint32_t kLevelMax = 13;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;

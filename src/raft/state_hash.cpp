@@ -73,6 +73,7 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
   h->add(p.id);
   h->add(static_cast<uint64_t>(p.mode));
   h->add(p.match);
+  if (p.acknowledged.index > p.match) h->add(p.acknowledged.index);
   h->add(p.next);
   p.inflights.for_each([&](Index last, uint64_t bytes) {
     h->add(last);
@@ -193,6 +194,7 @@ void hash_log(const Node::Impl& n, Hasher* h) {
   h->add(static_cast<uint64_t>(n.log_.base().time.ns));
   h->add(n.log_.last());
   if (n.log_.released() > n.log_.base().index) h->add(n.log_.released());
+  if (n.lacks_acknowledged()) h->add(n.lost_.term), h->add(n.lost_.index);
   if (n.options_.cut_through) h->add(n.options_.cut_through);
   for (Index i = n.log_.first(); i <= n.log_.last(); ++i) h->add(n.log_.at(i));
 }

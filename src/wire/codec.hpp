@@ -121,6 +121,11 @@ enum class ContactReason : uint8_t {
   code = 13,           // says: the code that the sender has for the table service `index`
   ready = 14,          // says: the sender is a second choice no longer
   handover = 15,       // says: the sender hands leadership over on request, or in order to stop
+  // The process `start_id` has announced the address `text` (members/copies.hpp).
+  asks_running = 16,  // asks: is the receiver another process?
+  is_running = 17,    // answers: yes
+  is_copy = 18,       // says: that process runs on a copy of a running member's directory
+  found = 19,         // says: the sender reaches the member `about` at the peer address `text`
 };
 struct PeerContact {
   std::string address;  // tcp://host:port of the sender's peer socket
@@ -130,6 +135,7 @@ struct PeerContact {
   NodeId about = {};  // 0 but for asks_disk and knows_disk
   Uuid disk = {};     // its incarnation
   std::string client_address = {};  // of the sender; empty: it does not say
+  Uuid start_id = {};               // hello: of the sender's process
   bool operator==(const PeerContact&) const = default;
 };
 Bytes encode_peer_contact(const PeerEnvelope& envelope, const PeerContact& contact);

@@ -64,7 +64,7 @@ enum raftcs_sm_flags {
                                           The snapshot functions may be NULL, all of them */
     RAFTCS_SM_HAS_DIGEST = 8,          /* digest is set */
     RAFTCS_SM_BEGIN_HIGHEST = 16,      /* a new service begins with the highest behaviour that all
-                                          members have; else with apply_version_min */
+                                          members have. Only leaders before 0.11 need the flag */
     RAFTCS_SM_EARLY_REPLIES = 32,      /* a new decoupled service replies before its replies are in
                                           the log. Only for types known to be deterministic */
     RAFTCS_SM_TABLES = 64,             /* minor 4. A table service: see raftcs_tables.h */

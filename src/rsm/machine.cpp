@@ -255,9 +255,7 @@ Status Machine::try_service(CreateService* op, bool makes_apart) const {
     *op = {op->name, op->type, 1, false, false, true};
     return Status::ok();
   }
-  // Programs may rely on what a plugin does without the flag: it always began so.
-  if (op->apply_version == 0 || (type->flags & RAFTCS_SM_BEGIN_HIGHEST) == 0)
-    op->apply_version = type->apply_version_min;
+  if (op->apply_version == 0) op->apply_version = type->apply_version_min;
   // Else each snapshot of the node would have all of its files.
   op->has_directory = (type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
   if ((type->flags & RAFTCS_SM_ON_DISK) != 0 || op->has_directory) op->apart = true;

@@ -4,7 +4,7 @@
 // reported support. Raising it is irreversible: a member without support halts at that entry.
 //
 // A cluster without services counts as new and starts at the highest level. It waits for
-// late-starting members, also once it has services (pending_bootstrap.hpp).
+// all members.
 #include "server/services/levels.hpp"
 
 #include <utility>

@@ -2,7 +2,10 @@
 #include "server/services/member_offers.hpp"
 
 #include <algorithm>
+#include <format>
 #include <nlohmann/json.hpp>
+
+#include "base/mutant.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -11,9 +14,7 @@ std::string describe_offer(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
   if (!m.told && !m.heard) return name + " is unreachable";
   if (!m.told)
-    return name +
-           " does not report its plugin versions: it is down or runs an older release; start it "
-           "with this release of raftcs. It may also still be loading a plugin";
+    return name + " does not report its plugin versions: it is down or still loading a plugin";
   std::string text = name;
   if (m.has_type())
     text += " has " + std::to_string(m.min) + " to " + std::to_string(m.max);
@@ -92,10 +93,14 @@ Result<uint32_t> first_version(const std::string& type, const MemberOffers& offe
     return Status(RAFTCS_ERR_PLUGIN_LOAD,
                   "the members have no version of '" + type + "' in common: " + text);
   }
-  if (known.size() == offers.size()) return highest;
-  uint32_t lowest = 0;
-  for (const MemberOffer& m : known) lowest = std::max(lowest, m.min);
-  return lowest;
+  const bool is_the_only_one =
+      std::ranges::any_of(known, [highest](const MemberOffer& m) { return m.min == highest; });
+  if (known.size() == offers.size() || is_the_only_one || RCS_MUTANT("RC-12")) return highest;
+  return Status(RAFTCS_ERR_BAD_STATE,
+                std::format("no service was created: '{}' has several behaviour versions, a new "
+                            "service gets the highest that all members have, and {}. Retry when "
+                            "that member runs, or run 'raftcs member remove ID'",
+                            type, who_was_not_asked(offers)));
 }
 
 nlohmann::json offers_json(const MemberOffers& offers) {

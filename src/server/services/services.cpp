@@ -6,8 +6,9 @@
 #include "server/services/services.hpp"
 
 #include <algorithm>
+#include <format>
 
-#include "raft/membership.hpp"
+#include "base/mutant.hpp"
 #include "server/admission/refusal.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/address_space.hpp"
@@ -52,17 +53,16 @@ bool has_silent(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told; });
 }
 
-MemberOffers silent_members(MemberOffers members) {
-  std::erase_if(members, [](const MemberOffer& m) { return m.told; });
-  return members;
+Status check_all_reported(const MemberOffers& members) {
+  if (!has_silent(members)) return Status::ok();
+  return {RAFTCS_ERR_BAD_STATE,
+          std::format("a new cluster creates no service until all its members have reported their "
+                      "versions, and {}. Start that member, or run 'raftcs member remove ID'",
+                      who_was_not_asked(members))};
 }
 
 bool has_unreachable(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told && !m.heard; });
-}
-
-bool asks_for_time(const std::optional<rsm::ServiceCapabilities>& capabilities) {
-  return capabilities && capabilities->has(rsm::ServiceCapabilities::kTimeOfDay);
 }
 
 }  // namespace
@@ -104,21 +104,16 @@ std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& 
 }
 
 Status prepare_capabilities(const std::optional<rsm::ServiceCapabilities>& capabilities,
-                            uint32_t level, Proposals& proposals) {
-  if (!asks_for_time(capabilities)) return Status::ok();
-  if (level < rsm::kLevelTimeOfDay)
-    return {RAFTCS_ERR_UNSUPPORTED, "a type with RAFTCS_SM_TIME_OF_DAY needs feature level " +
-                                        std::to_string(rsm::kLevelTimeOfDay) +
-                                        ": upgrade all members, and run 'raftcs level raise'"};
-  if (proposals.refresh_time_of_day()) return Status::ok();
+                            Proposals& proposals) {
+  if (!capabilities || !capabilities->has(rsm::ServiceCapabilities::kTimeOfDay) ||
+      proposals.refresh_time_of_day())
+    return Status::ok();
   return {RAFTCS_ERR_BUSY, std::string(describe_refusal(Refusal::unknown_time).text)};
 }
 
 // A new service has no command in flight, and gets none until the leader knows the time.
-Status Services::prepare(const rsm::CreateService& op) {
-  const Status status = prepare_capabilities(
-      op.capabilities, std::max(node_.cluster_level, proposed_level_), proposals_);
-  return status.code() == RAFTCS_ERR_BUSY ? Status::ok() : status;
+void Services::prepare(const rsm::CreateService& op) {
+  (void)prepare_capabilities(op.capabilities, proposals_);
 }
 
 Status check_can_skip(const rsm::ServiceInfo& service) {
@@ -134,14 +129,19 @@ void Services::forget_first() {
   held_.clear();
   held_until_ = Mono::never();
   starting_.clear();
-  unfinished_.reset();
+  first_ = {first_.attempt + 1};
+}
+
+void Services::lost_leadership() {
+  if (first_.wanted.empty()) return;
+  forget_first();
+  report_silent({});
 }
 
 // In a new cluster, creates one service for each type found here. Dropped services are not
 // recreated.
 void Services::try_first() {
   forget_first();
-  proposed_level_ = 0;
   initial().initial_decoupled.clear();
   late_ = {late_.attempt + 1};
   if (pending_) let_clients_wait(true);
@@ -151,53 +151,49 @@ void Services::try_first() {
   for (const PluginFile& file : node_.environment.list_plugins())
     for (const std::string& type : file.types) wanted.emplace(name_for(type), type);
   keep_named(&wanted);
-  if (wanted.empty()) return;
-  std::vector<std::string> types;
-  for (const auto& [name, type] : wanted) {
-    types.push_back(type);
-    initial().first_services.insert(name);
-  }
-  types.insert(types.end(), {kAddressSpaceOffer, rsm::kLevelType});
+  for (const auto& [name, type] : wanted) initial().first_services.insert(name);
+  first_.wanted = std::move(wanted);
+}
+
+// A silent member may run the previous release, or have older plugins. Without its report, services
+// would get old rules and behaviours for good, and these can lose data (RC-12).
+void Services::ask_for_first() {
+  first_.is_asking = true;
+  std::vector<std::string> types{kAddressSpaceOffer, rsm::kLevelType};
+  for (const auto& [name, type] : first_.wanted) types.push_back(type);
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
-              [this, wanted](const OffersByType& offers, Mono) {
-                if (!node_.serving() || node_.services_made != 0)
-                  return initial().first_services.clear();  // they exist, or leadership was lost
-                const MemberOffers& members = offers.at(rsm::kLevelType);
-                address_space_ = offers.at(kAddressSpaceOffer);
-                raise_level(members);
-                first_silent_ = silent_members(members);
-                if (has_silent(members)) unfinished_.emplace();
-                ApplyTryServices job{kAutoServices, {}};
-                for (const auto& [name, type] : wanted) {
-                  const Result<uint32_t> version = version_for(name, type, offers.at(type));
-                  if (unfinished_ && version && *version < highest_of_any(offers.at(type)))
-                    unfinished_->insert(type);
-                  if (version)
-                    job.wanted.push_back(creation_of(name, type, *version));
-                  else
-                    not_made(name, version.status());
-                }
-                node_.out.apply.push_back(std::move(job));
+              [this, attempt = first_.attempt](const OffersByType& offers, Mono) {
+                if (attempt == first_.attempt) first_reported(offers);
               });
+}
+
+void Services::first_reported(const OffersByType& offers) {
+  first_.is_asking = false;
+  const MemberOffers& members = offers.at(rsm::kLevelType);
+  report_silent(members);
+  if (has_silent(members) && !RCS_MUTANT("RC-12")) return;  // turn() asks again
+  if (node_.services_made != 0) return forget_first();
+  address_space_ = offers.at(kAddressSpaceOffer);
+  raise_level(members);
+  ApplyTryServices job{kAutoServices, {}};
+  for (const auto& [name, type] : std::exchange(first_.wanted, {})) {
+    if (const Result<uint32_t> version = version_for(name, type, offers.at(type)))
+      job.wanted.push_back(creation_of(name, type, *version));
+    else
+      not_made(name, version.status());
+  }
+  node_.out.apply.push_back(std::move(job));
+}
+
+void Services::report_silent(const MemberOffers& members) {
+  node_.set_warning(Trouble::bootstrap, check_all_reported(members),
+                    "this node no longer waits for the initial members");
 }
 
 // Requires: the cluster is new.
 void Services::raise_level(const MemberOffers& members) {
   const uint32_t level = highest_of_all(members);
-  if (level <= node_.cluster_level) return;
-  proposals_.add_alone(rsm::RaiseLevel{level});
-  proposed_level_ = level;
-}
-
-// While an initial member is silent, a new cluster stays at the lowest feature level, and would
-// give a service its lowest behaviour version. Tables need the rules of the highest level from
-// their first command, and an old behaviour can lose data. A witness has no plugins.
-bool Services::awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const {
-  return std::ranges::any_of(silent, [&](const MemberOffer& each) {
-    const raft::Member* member = raft::find_member(node_.raft.membership(), each.id);
-    return member != nullptr &&
-           (op.tables || asks_for_time(op.capabilities) || (op.apart && !member->witness));
-  });
+  if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
 }
 
 // Whether a new service of this type is decoupled, so that its faults delay no other service
@@ -298,25 +294,31 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
                                     "give id, head and next_session as the export has them"});
   if (const Status good = check_service_name(name); !good.is_ok())
     return clients_.answer(origin, good);
-  if (node_.services.contains(name))
-    return clients_.answer(
-        origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + name + "' already exists"}, {});
-  const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}, exported});
-  // The initial services are created only in a cluster without services, so no other service may be
-  // created before them.
-  if (token == 0 || node_.is_creating_services()) return;
-  creations_.find(token)->stage = Stage::tried;
-  std::vector<std::string> types{type};
-  if (type != kAddressSpaceOffer) types.emplace_back(kAddressSpaceOffer);
+  (void)creations_.add(origin, {name, type, Stage::waiting, {}, exported});
+}
+
+void Services::ask_for(uint64_t token, Creation* creation) {
+  creation->stage = Stage::tried;
+  std::vector<std::string> types{creation->type};
+  if (creation->type != kAddressSpaceOffer) types.emplace_back(kAddressSpaceOffer);
   if (is_new_cluster()) types.emplace_back(rsm::kLevelType);
   offers_.ask(std::move(types), kCreatePatienceNs, Offers::Absent::skip_soon,
-              [this, token](const OffersByType& offers, Mono) {
-                Creation* creation = creations_.find(token);
-                if (creation == nullptr) return;
-                const Result<rsm::CreateService> op = plan(creation, offers);
-                if (!op) return clients_.answer(creations_.take(token)->origin, op.status());
-                node_.out.apply.push_back(ApplyTryServices{token, {*op}});
-              });
+              [this, token](const OffersByType& offers, Mono) { reported(token, offers); });
+}
+
+void Services::reported(uint64_t token, const OffersByType& offers) {
+  Creation* creation = creations_.find(token);
+  if (creation == nullptr) return;
+  // This node is still loading the plugin, and so are the others.
+  if (std::ranges::any_of(offers.at(creation->type), [this](const MemberOffer& m) {
+        return m.id == node_.identity.node && !m.told;
+      })) {
+    creation->stage = Stage::waiting;
+    return;
+  }
+  const Result<rsm::CreateService> op = plan(creation, offers);
+  if (!op) return clients_.answer(creations_.take(token)->origin, op.status());
+  node_.out.apply.push_back(ApplyTryServices{token, {*op}});
 }
 
 bool Services::is_new_cluster() const {
@@ -326,26 +328,34 @@ bool Services::is_new_cluster() const {
 // A new cluster settles its feature level before it creates a service.
 Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType& offers) {
   const std::string &name = creation->name, &type = creation->type;
+  if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
+    RCS_TRY(check_all_reported(offers.at(rsm::kLevelType))
+                .with_context("service '" + name + "' was not created"));
+    raise_level(offers.at(rsm::kLevelType));
+  }
   RCS_ASSIGN(version, version_for(name, type, offers.at(type)));
   creation->not_asked = who_was_not_asked(offers.at(type));
   address_space_ = offers.at(kAddressSpaceOffer);
-  if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
-    const MemberOffers& members = offers.at(rsm::kLevelType);
-    raise_level(members);
-    creation->silent = silent_members(members);
-    if (has_silent(members)) record_pending({});
-  }
   return creation_of(name, type, version);
 }
 
 void Services::turn() {
+  if (!first_.wanted.empty() && !first_.is_asking && node_.serving()) ask_for_first();
   if (pending_ && !late_.is_asking && starting_.empty() && node_.serving() &&
       !node_.is_creating_services())
     await_late_members();
+  // The initial services are created only in a cluster without services, so no other service may be
+  // created before them.
   if (creations_.empty() || node_.is_creating_services()) return;
-  for (const auto& [origin, asked] :
-       creations_.take_if([](const Creation& c) { return c.stage == Stage::early; }))
-    create(origin, asked.name, asked.type, asked.exported);
+  for (auto& [origin, asked] :
+       creations_.take_if([](const Creation& c) { return c.stage == Stage::waiting; })) {
+    if (node_.services.contains(asked.name))
+      clients_.answer(origin,
+                      {RAFTCS_ERR_ALREADY_EXISTS, "service '" + asked.name + "' already exists"},
+                      {});
+    else if (const uint64_t token = creations_.add(origin, std::move(asked)); token != 0)
+      ask_for(token, creations_.find(token));
+  }
 }
 
 // All initial services are proposed together. If the leader crashed between two of them, the rest
@@ -356,16 +366,8 @@ void Services::tried_first(ServicesTried& done) {
   for (auto& [op, status] : done.tried) {
     if (done.in_own_process && !node_.initial_decoupled.contains(op.name))
       continue;  // an earlier term's
-    if (status.is_ok() && unfinished_ && awaits_members(op, first_silent_)) {
-      unfinished_->insert(op.type);
-      initial().first_services.erase(op.name);
-      initial().initial_decoupled.insert(op.name);
-      node_.log_line(RAFTCS_LOG_WARNING,
-                     "service '" + op.name + "' waits for all initial members to start");
-      continue;
-    }
     if (status.is_ok()) status = check_mappable(op, done);
-    if (status.is_ok()) status = prepare(op);
+    if (status.is_ok()) prepare(op);
     if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
@@ -386,28 +388,24 @@ void Services::tried_first(ServicesTried& done) {
 
 // Other services now come first, so the log must name the slow ones for the next leader.
 void Services::tick() {
-  late_.needs_members = unfinished_ || pending_;
-  if (!unfinished_) unfinished_.emplace();
-  for (const auto& [name, type] : starting_) unfinished_->insert(type);
+  late_.needs_members = pending_.has_value();
+  std::set<std::string> types;
+  for (const auto& [name, type] : starting_) types.insert(type);
+  if (!pending_ && node_.serving())
+    proposals_.add(PendingBootstrap::record(types, node_.environment.random->uuid()));
   propose_first();
 }
 
 void Services::propose_first() {
   held_until_ = Mono::never();
-  const auto unfinished = std::exchange(unfinished_, std::nullopt);
-  if (unfinished && node_.serving()) record_pending(*unfinished);
   const auto creations = std::exchange(held_, {});
   if (node_.serving()) proposals_.add_together(creations);
 }
 
-// --- late members -------------------------------------------------------------------------------
+// --- a pending bootstrap ------------------------------------------------------------------------
 //
-// An initial member that has not started may run the previous release, and have older plugins.
-// Whichever member leads finishes the bootstrap when all have reported what they support.
-
-void Services::record_pending(const std::set<std::string>& types) {
-  if (!pending_) proposals_.add(PendingBootstrap::record(types, node_.environment.random->uuid()));
-}
+// Whichever member leads finishes it when all have reported what they support. Release 0.10 also
+// recorded one for a silent initial member, and created services at low versions meanwhile.
 
 void Services::restored(const std::vector<rsm::SessionInfo>& sessions) {
   pending_.reset();
@@ -477,7 +475,7 @@ void Services::tried_late(ServicesTried& done) {
   if (!node_.serving()) late_ = {late_.attempt + 1};  // turn() starts over
   if (!pending_ || late_.on_trial.empty()) return;
   for (auto& [op, status] : done.tried) {
-    if (status.is_ok()) status = prepare(op);
+    if (status.is_ok()) prepare(op);
     if (const auto made = node_.services.find(op.name); made != node_.services.end()) {
       const rsm::ServiceInfo& service = made->second;
       if (status.is_ok() && service.type == op.type && service.apply_version < op.apply_version)
@@ -508,22 +506,13 @@ void Services::tried(ServicesTried&& done) {
   Creation* creation = creations_.find(done.token);
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
-  // A plugin that loads slowly was still unknown when plan() chose the mode.
-  if (status.is_ok() && !op.apart && !op.tables && runs_apart(op.type))
-    return node_.out.apply.push_back(
-        ApplyTryServices{done.token, {creation_of(op.name, op.type, op.apply_version)}});
   op.exported = creation->exported;
   if (op.exported) op.exported->head = std::max(op.exported->head, head_floor(node_, op.type));
   if (status.is_ok() && op.exported && !op.tables)
     status = {RAFTCS_ERR_UNSUPPORTED, "the type '" + op.type + "' is not a table service here"};
-  if (status.is_ok() && awaits_members(op, creation->silent))
-    status = {RAFTCS_ERR_BAD_STATE,
-              "service '" + op.name + "' was not created: a new cluster needs all its initial " +
-                  "members before it can run a plugin in its own process, and " +
-                  who_was_not_asked(creation->silent) + ". Start or remove that member, and retry"};
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);
   if (status.is_ok()) status = check_mappable(op, done);
-  if (status.is_ok() && node_.serving()) status = prepare(op);
+  if (status.is_ok() && node_.serving()) prepare(op);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});
   const auto is_proposed = [&name = op.name](const Creation& c) {

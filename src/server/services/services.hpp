@@ -20,10 +20,9 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
 // The capabilities to log for a service, unless it has them already.
 std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
                                                                const rsm::ServiceInfo& service);
-// Call before proposing these capabilities at this feature level. It logs the time of day for a
-// service that asks for it.
+// Call before proposing these capabilities. It logs the time of day for a service that asks for it.
 Status prepare_capabilities(const std::optional<rsm::ServiceCapabilities>& capabilities,
-                            uint32_t level, Proposals& proposals);
+                            Proposals& proposals);
 // Refuses `service skip`, which only a deterministic service needs.
 Status check_can_skip(const rsm::ServiceInfo& service);
 Status check_service_name(const std::string& name);  // validates the name for a new service
@@ -33,6 +32,7 @@ class Services {
   Services(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers);
 
   void try_first();  // on becoming the serving leader: creates a new cluster's initial services
+  void lost_leadership();
   // Verbs. create requires: serving.
   void create(const AdminOrigin& origin, const std::string& name, const std::string& type,
               const std::optional<rsm::ExportedService>& exported = {});
@@ -41,7 +41,7 @@ class Services {
 
   // A new cluster is creating its services, or waits for an initial member in order to.
   bool is_bootstrapping() const { return pending_ || node_.is_creating_services(); }
-  void turn();  // continues the work that waited for the initial services
+  void turn();  // asks the members about the services that wait to be created
   void tick();  // stops waiting for the initial decoupled services
   Mono next() const { return held_until_; }
   void tried(ServicesTried&& done);
@@ -56,21 +56,24 @@ class Services {
   struct Creation;
   bool is_new_cluster() const;  // and below the highest level
   void raise_level(const MemberOffers& members);
+  void ask_for(uint64_t token, Creation* creation);
+  void reported(uint64_t token, const OffersByType& offers);
   Result<rsm::CreateService> plan(Creation* creation, const OffersByType& offers);
   rsm::CreateService creation_of(const std::string& name, const std::string& type,
                                  uint32_t version) const;
   bool runs_apart(const std::string& type) const;
-  bool awaits_members(const rsm::CreateService& op, const MemberOffers& silent) const;
-  Status prepare(const rsm::CreateService& op);
+  void prepare(const rsm::CreateService& op);
   Status check_descriptors(const rsm::CreateService& op) const;
   Status check_mappable(const rsm::CreateService& op, const ServicesTried& done) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;
   Result<uint32_t> version_for(const std::string& name, const std::string& type,
                                const MemberOffers& offers);
   void forget_first();
+  void ask_for_first();
+  void first_reported(const OffersByType& offers);
+  void report_silent(const MemberOffers& members);
   void tried_first(ServicesTried& done);
   void propose_first();
-  void record_pending(const std::set<std::string>& types);
   void let_clients_wait(bool wait);
   void await_late_members();
   void late_members_reported(const OffersByType& offers);
@@ -84,28 +87,29 @@ class Services {
   Proposals& proposals_;
   Offers& offers_;
   enum class Stage : uint8_t {
-    early,  // waits until a new cluster has created its initial services
+    waiting,  // for turn(), and until a new cluster has created its initial services
     tried,
     proposed
   };
   struct Creation {
     std::string name, type;
-    Stage stage = Stage::early;
+    Stage stage = Stage::waiting;
     std::string not_asked;  // members that may lack its plugin
     std::optional<rsm::ExportedService> exported{};
-    MemberOffers silent{};  // the initial members that a new cluster still waits for
   };
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
   Mono held_until_ = Mono::never();
-  uint32_t proposed_level_ = 0;  // in this term
   // The types of the initial decoupled services by name, from the dry run until the creation.
   std::map<std::string, std::string> starting_;
   MemberOffers address_space_;  // as the members reported it for the latest creation
   WaitingCalls<> lists_;        // of plugins
-  MemberOffers first_silent_;   // those that had not replied when the initial services were planned
-  // Set if an initial member or service had not started by then: the types to record with `held_`.
-  std::optional<std::set<std::string>> unfinished_;
+  // This leader's attempt to plan the initial services.
+  struct First {
+    uint64_t attempt = 0;
+    std::map<std::string, std::string> wanted{};  // types by name, until all members have reported
+    bool is_asking = false;
+  } first_;
   std::optional<PendingBootstrap> pending_;  // as applied
   // This leader's attempt to finish it.
   struct Late {

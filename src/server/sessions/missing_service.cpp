@@ -26,8 +26,8 @@ std::string advice_on_plugins(const NodeState& node, const std::string& service)
 std::string missing_service_text(const NodeState& node, SessionTable& sessions,
                                  const std::string& name) {
   if (sessions.find_id(PendingBootstrap::session_id()) != nullptr)
-    return "there is no such service yet: a new cluster creates its decoupled services when all "
-           "its initial members have started; see: raftcs status, raftcs service list";
+    return "there is no such service yet: a new cluster is still starting its decoupled services, "
+           "which needs all members; see: raftcs status, raftcs service list";
   const std::string advice = advice_on_plugins(node, name);
   if (node.services.empty())
     return "there is no service yet; " +

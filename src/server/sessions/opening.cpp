@@ -133,7 +133,10 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
   // A service is notified only of sessions that start after its creation.
   if (!node_.first_services.empty())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::overloaded,
-                           "a new cluster is creating its first services", kOpeningRetryMs);
+                           node_.has(Trouble::bootstrap)
+                               ? node_.why(Trouble::bootstrap).text()
+                               : "a new cluster is creating its first services",
+                           kOpeningRetryMs);
   if (m.nonce == 0 || m.proof.is_zero())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid,
                            "nonce and proof must not be zero");

@@ -1,5 +1,5 @@
-// pending_bootstrap.hpp: the log's record of a bootstrap that waits for an initial member, or for a
-// decoupled service that starts slowly.
+// pending_bootstrap.hpp: the log's record of a bootstrap that waits for a decoupled service that
+// starts slowly. Logs of release 0.10 also have it for a silent initial member.
 //
 // The record is a session without a client. Its id is fixed, which no client can choose, and its
 // capabilities list the types whose services are unfinished.

@@ -94,7 +94,6 @@ spec:
                 --client-listen='*:7001' --client-advertise="$POD.$DOMAIN:7001" \
                 --peer-listen='*:7101' --peer-advertise="$POD.$DOMAIN:7101" \
                 --set=security.key=/keys/node.key --set=security.allow=/keys/allow \
-                --set=server.bootstrap_needs_all=true \
                 --http-listen='*:7201' --log-level=info "$@"
             - raftcs-server
           # More flags for the server, such as --set=KEY=VALUE.

@@ -256,7 +256,6 @@ Result<server::Options> server_options(const config::Config& v) {
         "'raftcs timer resume SERVICE' afterwards");
   RCS_ASSIGN(security, security_files(v));
   o.security = std::move(security);
-  o.bootstrap_needs_all = v.boolean("server.bootstrap_needs_all");
   o.heartbeat_ns = ms(v, "raft.heartbeat_ms");
   o.election_timeout_ns = ms(v, "raft.election_timeout_ms");
   if (o.heartbeat_ns * 2 > o.election_timeout_ns) {

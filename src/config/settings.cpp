@@ -106,9 +106,8 @@ constexpr Setting kSettings[] = {
      "Comma-separated initial members, ID=PEER_ADDRESS/CLIENT_ADDRESS, the same on all of them; "
      "one may end in /witness. Empty: a new data directory bootstraps a single-node cluster.",
      check_cluster},
-    {"server.bootstrap_needs_all", Type::boolean, "false", "", "",
-     "An empty initial member waits for all the others instead of a majority, so members that have "
-     "lost their data cannot form an empty cluster.",
+    {"server.bootstrap_needs_all", Type::boolean, "true", "", "",
+     "Has no effect: a cluster always needs all its initial members to form.",
      nullptr},
     {"server.join", Type::text, "", "", "",
      "Comma-separated client addresses of a running cluster. A server with an empty data directory "

@@ -133,6 +133,14 @@ class ZmqServerSockets final : public ServerSockets {
     may_watched_be_readable_ = poller_.readable(3);
     look_at_lines(poller_.readable_from(4));
   }
+  void poll_peers(Mono deadline, std::vector<ServerInput>* out) override {
+    drain_peers(out);
+    if (!out->empty()) return;
+    poller_.clear();
+    poller_.add(peers_fd_);
+    poller_.wait(deadline);
+    drain_peers(out);
+  }
   void watch(int fd) override { watched_fd_ = fd; }
   bool may_watched_be_readable() const override { return may_watched_be_readable_; }
 

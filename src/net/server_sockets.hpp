@@ -90,6 +90,8 @@ class ServerSockets {
   // waits it lets go of `lock`, and whoever takes that may use the sockets, but for poll().
   virtual void poll(Mono deadline, std::vector<ServerInput>* out,
                     std::unique_lock<std::mutex>* lock = nullptr) = 0;
+  // As poll(), but clients' frames stay in their socket.
+  virtual void poll_peers(Mono deadline, std::vector<ServerInput>* out) = 0;
   // After such a use. False: the poll() that waits must be woken, or it would miss a frame, a
   // connection or `deadline`.
   virtual bool may_sleep_on(Mono deadline) = 0;

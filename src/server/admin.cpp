@@ -74,7 +74,7 @@ json troubles_json(const NodeState& node, const Standing& standing,
   json list = json::array();
   for (size_t i = 0; i < kTroubles; ++i) {
     const auto trouble = static_cast<Trouble>(i);
-    if (!node.has(trouble)) continue;
+    if (!node.has(trouble) || (trouble == Trouble::failed && node.is_duplicate())) continue;
     const TroubleKind& kind = kind_of(trouble);
     if (trouble != Trouble::service && trouble != Trouble::table_service) {
       list.push_back(trouble_json(kind, node.why(trouble)));
@@ -325,6 +325,7 @@ std::string Node::Impl::status_json() const {
   const SessionFacts load = sessions_.facts();
   json clocks = json::array();
   for (const raft::Member& m : node_.raft.membership().members) {
+    if (node_.is_duplicate()) break;  // tools would go on to the original's members
     members.push_back(member_json(m));
     if (const int64_t ahead_ms = members_.clocks.ahead_ms(m.id); ahead_ms != 0)
       clocks.push_back({{"id", m.id.value}, {"ahead_ms", ahead_ms}});

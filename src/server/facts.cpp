@@ -17,7 +17,7 @@ Facts Node::Impl::facts(Mono now) {
   f.is_serving = node_.serving();
   f.has_quorum = node_.leads() ? node_.raft.has_quorum_contact(now) : node_.view.leader != NodeId();
   f.is_draining = node_.is_draining() || node_.stopping;
-  f.has_failed = node_.has(Trouble::failed);
+  f.needs_restart = node_.has(Trouble::failed) && !node_.is_duplicate();
   f.is_caught_up = caught_up_;
   f.has_loaded_files = services_.plugin_advice.has_loaded_files();
   f.has_awaited_replay = services_.plugin_advice.has_awaited_replay();

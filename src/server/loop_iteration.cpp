@@ -4,6 +4,7 @@
 // Invariants: on loss of leadership, each accepted request that cannot complete here gets exactly
 // one reply; clients are served only after an entry of the leader's own term (LDR-09).
 #include <algorithm>
+#include <format>
 
 #include "server/node_impl.hpp"
 
@@ -194,6 +195,7 @@ void Node::Impl::roles_changed(Mono now) {
                                                           : members_.contacts.of_another_history();
   if (static_cast<bool>(contradicts) != node_.has(Trouble::contradicted))
     history_refused(contradicts);
+  members_.standing.report_lost_entries();
   if (node_.serving() && !served_) began_serving(now);
   if (changed) members_.leader_changed(now);
   if (changed) leadership_.leader_changed(now);
@@ -232,6 +234,7 @@ void Node::Impl::lost_leadership() {
   clients_.end_calls(AnsweredBy::leader,
                      {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"});
   services_.levels.lost();
+  services_.catalog.lost_leadership();
   services_.table_services.lost_leadership();
   upkeep_.lost_leadership();
 }
@@ -304,10 +307,17 @@ void Node::Impl::fail(const Status& status) {
   if (!stop_if_check_failed()) leave_service(status);
 }
 
+void Node::Impl::leave_as_duplicate(Trouble trouble, const Status& status) {
+  node_.set(trouble, status);
+  leave_service(status);
+  clients_.announce_topology();
+}
+
 void Node::Impl::leave_service(const Status& status) {
   node_.set(Trouble::failed, status);
   node_.log_line(RAFTCS_LOG_ERROR,
-                 "this node is out of service until it is restarted: " + status.text());
+                 std::format("this node is out of service{}: {}",
+                             node_.is_duplicate() ? "" : " until it is restarted", status.text()));
   sending_.drop_all();
   members_.fail();
   upkeep_.fail();

@@ -103,6 +103,7 @@ class RealServer final : public Server {
   void tell_own(const net::Listener& own, const char* setting, std::string* told);
   void settle_addresses(const raft::BootImage& image);
   Status find_cluster();
+  Status listen_for_leader();
   Status watch_calls(NodeEnvironment* environment, raft::BootImage* image);
   Status leap(int64_t wall_ms, raft::BootImage* image);
   void open_board();

@@ -1,11 +1,14 @@
 // server.cpp: the start of a node: its sockets, its directory, and the node itself.
 #include "server/server.hpp"
 
+#include <format>
+
 #include "net/endpoint.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
 #include "server/core/open_access.hpp"
 #include "server/backup/import.hpp"
+#include "server/members/sole_founder.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
 #include "server/backup/index_jump.hpp"
@@ -14,6 +17,7 @@
 #include "server/start/join.hpp"
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
+#include "storage/shared_mark.hpp"
 #include "storage/stale_feeds_mark.hpp"
 #include "sys/clock.hpp"
 #include "sys/memory_limit.hpp"
@@ -24,6 +28,9 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kJoinPatienceNs = 20 * kNsPerSecond;
+// A leader connects again within 200 ms. An attempt to a host that was down takes a second more.
+constexpr DurationNs kListenOnLoopbackNs = 300 * kNsPerMs;
+constexpr DurationNs kListenOnNetworkNs = 2 * kNsPerSecond;
 
 // `asked`: where to listen, `setting`: what others are to be told, if anything.
 Listening listening(const net::Listener& socket, const std::string& asked,
@@ -133,6 +140,34 @@ Status RealServer::find_cluster() {
   return Status::ok();
 }
 
+// An empty directory may be the lost disk of a member that once was the only one.
+Status RealServer::listen_for_leader() {
+  if (!bootstraps_alone(options_)) return Status::ok();
+  const std::string port = net::split_endpoint(options_.peer_listen).port;
+  if (port == "0" || port == "*") return Status::ok();  // no member can know the address
+  const Result<bool> has_data = storage::DataDir::is_initialised(*fs_, options_.data_dir);
+  if (!has_data || *has_data) return Status::ok();  // opening it repairs or reports an error
+  RCS_ASSIGN(is_loopback, net::would_listen_on_loopback(options_.peer_listen));
+  const Mono until = sys::mono_now() + (is_loopback ? kListenOnLoopbackNs : kListenOnNetworkNs) +
+                     2 * options_.heartbeat_ns;
+  std::vector<net::ServerInput> inputs;
+  for (; sys::mono_now() < until; inputs.clear()) {
+    sockets_->poll_peers(until, &inputs);
+    for (const net::ServerInput& input : inputs) {
+      const std::optional<wire::PeerEnvelope> call = call_to_founder(input.frame, options_);
+      if (!call) continue;
+      options_.join_cluster = call->cluster;
+      log(RAFTCS_LOG_WARNING,
+          std::format("this node has no data, but member {0} of cluster {1} calls it as member "
+                      "{2}. It joins that cluster instead of starting a new one. To give it the "
+                      "data: raftcs member replace {2} {2}",
+                      call->from.value, call->cluster.hex(), call->to.value));
+      return Status::ok();
+    }
+  }
+  return Status::ok();
+}
+
 Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   std::vector<std::string> notes;
   const Status leapt =
@@ -153,6 +188,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   if (runs_services_) RCS_TRY(plugins_.load(types));
   RCS_TRY(bind_sockets());
   RCS_TRY(find_cluster());
+  RCS_TRY(listen_for_leader());
   RCS_TRY(import_if_asked(*fs_, options_, plugins_.registry().apart(), sys::os_random(),
                           [this](const std::string& line) { log(RAFTCS_LOG_INFO, line); }));
   std::vector<std::string> notes;
@@ -182,6 +218,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.is_secured = is_secured;
+  RCS_ASSIGN(has_had_peers, storage::is_shared(*fs_, options_.data_dir));
+  environment.has_had_peers = has_had_peers;
   if (runs_services_) environment.readable_types = readable_types(types);
   has_readable_types_ = !environment.readable_types.empty();
   environment.lost_end = told_lost_end(*dir_);

@@ -85,8 +85,7 @@ std::string server_settings(const InitialCluster& cluster, size_t place,
   return "[server]\nid = " + std::to_string(place + 1) + "\n" + line("data", "/var/lib/raftcs") +
          line("log_level", "info") + line("client_listen", member.client_address) +
          line("peer_listen", member.peer_address) + line("cluster", cluster.list) +
-         "bootstrap_needs_all = true\n\n[security]\n" + line("key", folder / "node.key") +
-         line("allow", folder / "allow");
+         "\n[security]\n" + line("key", folder / "node.key") + line("allow", folder / "allow");
 }
 
 std::string shell_export(const std::string& name, const std::string& value) {

@@ -68,6 +68,21 @@ bool add_missing_writes(Explanation& e, const ClusterView& view) {
   return true;
 }
 
+// Returns false unless a member reports that it waits for others before it votes.
+bool add_waiting_members(Explanation& e, const ClusterView& view) {
+  const size_t facts_before = e.facts.size();
+  for (const MemberView& member : view.members) {
+    if (!member.answers()) continue;
+    for (const NodeFault& fault : faults_of(*member.asked))
+      if (fault.kind == "bootstrap" || fault.kind == "lost_entries")
+        e.facts.push_back(say(member.name(), ": ", fault.text));
+  }
+  if (e.facts.size() == facts_before) return false;
+  e.answer = "there is no leader: members that lack data wait for others";
+  add_silent_voters(e, view);
+  return true;
+}
+
 size_t count_lost_voters(const ClusterView& view) {
   return static_cast<size_t>(std::ranges::count_if(view.members, [](const MemberView& member) {
     return member.votes && member.answers() && has_lost_data(*member.asked);
@@ -105,6 +120,19 @@ Explanation explain_lost_majority(const ClusterView& view) {
   return e;
 }
 
+// Such a server names no members, so no other question can be answered with it.
+Explanation explain_duplicates(const ClusterView& view) {
+  Explanation e;
+  for (const auto* nodes : {&view.here, &view.foreign})
+    for (const NodeAnswer* node : *nodes)
+      for (const NodeFault& fault : faults_of(*node))
+        if (fault.kind == "copy" || fault.kind == "second_cluster")
+          e.facts.push_back(say(node->endpoint, ": ", fault.text));
+  e.is_healthy = e.facts.empty();
+  e.answer = "a server is out of service, because it duplicates a member of a running cluster";
+  return e;
+}
+
 // Relaying is not a fault: the cluster serves, but more slowly.
 void add_relay_note(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
@@ -119,6 +147,7 @@ void add_relay_note(Explanation& e, const NodeAnswer& leader) {
 Explanation why_no_leader(const Facts& facts) {
   const ClusterView view(facts.nodes);
   if (view.here.empty()) return explain_silence(facts);
+  if (Explanation duplicate = explain_duplicates(view); !duplicate.is_healthy) return duplicate;
   Explanation e;
   const size_t voters = view.count_voters(false), answering = view.count_voters(true);
   const std::string count =
@@ -172,6 +201,7 @@ Explanation why_no_leader(const Facts& facts) {
   e.answer = "there is no leader: " + count;
   if (lost > 0) e.answer += say(", but ", lost, " cannot vote after a loss of data");
   add_foreign_servers(e, view);
+  if (add_waiting_members(e, view)) return e;
   if (has_majority && add_missing_writes(e, view)) return e;
   if (!has_majority) add_silent_voters(e, view);
   for (const MemberView& member : view.members) add_reported_faults(e, view, member, 1);

@@ -240,6 +240,9 @@ Status run_import(sys::FileSystem& fs, const Options& options, rsm::TypeSource& 
             "the data directory '" + options.data_dir + "' is not empty, it holds " + found.file +
                 ": nothing was changed. Give an empty one, or remove server.import to keep the "
                 "existing data"};
+  const std::string description = describe_import(options.import);
+  if (!options.join_cluster.is_zero())
+    return target.finish_as_member(Bytes::copy(description), options, random.uuid());
   Importer importer(fs, options, types);
   RCS_TRY(importer.create_service());
   RCS_ASSIGN(source, ImportSource::open(fs, options.import.source));
@@ -248,7 +251,6 @@ Status run_import(sys::FileSystem& fs, const Options& options, rsm::TypeSource& 
   identity.cluster = random.uuid();
   identity.node = options.id;
   identity.incarnation = random.uuid();
-  const std::string description = describe_import(options.import);
   log("importing " + description + ": " + std::to_string(source.bytes()) + " bytes");
   RCS_TRY(target.begin(Bytes::copy(description), identity));
   if (Status filled = importer.fill(source, identity); !filled.is_ok()) {

@@ -56,6 +56,17 @@ Status PrefilledDirectory::finish() const {
   return fs_.sync_directory(path_);
 }
 
+Status PrefilledDirectory::finish_as_member(const Bytes& marker, const Options& options,
+                                            const Uuid& disk) const {
+  storage::Identity identity;
+  identity.cluster = options.join_cluster;
+  identity.node = options.id;
+  identity.incarnation = disk;
+  identity.joined = true;
+  RCS_TRY(begin(marker, identity));
+  return finish();
+}
+
 Status PrefilledDirectory::abandon() const {
   RCS_ASSIGN(lock, fs_.lock(path_));
   RCS_TRY(remove_all_but_marker());

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "server/core/options.hpp"
 #include "storage/data_dir.hpp"
 
 namespace raftcs::server {
@@ -30,6 +31,9 @@ class PrefilledDirectory {
   // Leaves only the marker and the files of an empty node. Requires: the state is empty or begun.
   Status begin(const Bytes& marker, const storage::Identity& identity) const;
   Status finish() const;
+  // Instead of filling it, makes it the empty directory of a member of Options::join_cluster. The
+  // marker lets later starts keep their settings.
+  Status finish_as_member(const Bytes& marker, const Options& options, const Uuid& disk) const;
   Status abandon() const;  // empties the directory. Requires: begin() has succeeded
 
  private:

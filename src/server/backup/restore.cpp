@@ -69,6 +69,11 @@ bool is_from(sys::FileSystem& fs, const Bytes& head, const std::string& path) {
 Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::string>* notes) {
   RCS_ASSIGN(head, storage::read_small_file(fs, storage::join_path(options.data_dir, kRestoredName),
                                             kHeadBytesMax));
+  if (head.view() == options.restore) {
+    notes->push_back("server.restore was not used, because this node has joined its running "
+                     "cluster instead; remove the setting");
+    return Status::ok();
+  }
   if (!is_from(fs, head, options.restore))
     return {RAFTCS_ERR_BAD_STATE, "the data directory '" + options.data_dir +
                                       "' was restored from another backup than " + options.restore +
@@ -181,6 +186,8 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
                                       place.file +
                                       ": nothing was changed. server.restore needs an empty one; "
                                       "remove the setting to keep the existing data"};
+  if (!options.join_cluster.is_zero())
+    return target.finish_as_member(Bytes::copy(options.restore), options, random.uuid());
   RCS_ASSIGN(source, open_source(fs, options, notes));
   const bool is_secured = source.is_secured();
   if (is_secured) RCS_TRY(check_use_of_secured(options, "the backup " + options.restore));

@@ -7,7 +7,8 @@
 //
 // Invariant: `restoring` is written first and becomes `restored` last, so an interrupted restore is
 // detected and redone, never served. Both files hold the backup header, so a server restarted with
-// the same setting keeps its current data.
+// the same setting keeps its current data. They hold the setting instead if the node has joined a
+// running cluster that called it (members/sole_founder.hpp).
 //
 // Threads: none.
 #pragma once

@@ -51,6 +51,7 @@ struct NodeEnvironment {
   Status lost_end;                                // told_lost_end(), in damage.hpp
   bool has_stale_feeds = false;                   // storage/stale_feeds_mark.hpp
   bool is_secured = false;                        // storage/secured_mark.hpp
+  bool has_had_peers = false;                     // storage/shared_mark.hpp
   std::optional<storage::Divergence> divergence;  // recorded by an earlier process
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;

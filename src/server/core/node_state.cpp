@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/mutant.hpp"
 #include "raft/quorum.hpp"
 #include "server/core/admin_json.hpp"
 
@@ -62,6 +63,7 @@ NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::B
       identity(i),
       environment(e),
       wire_limits(wire_limits_for(o)),
+      start_id(e.random->uuid()),
       raft(raft_options(o, i, e), image, at),
       now_(at) {
   fields_.own = {o.peer_advertise, o.client_advertise};
@@ -100,6 +102,11 @@ bool NodeState::has_diverged_replica(ServiceNum service) const {
 
 const raft::Member* NodeState::self() const {
   return raft::find_member(raft.membership(), identity.node);
+}
+
+bool NodeState::is_at_unrecorded_address() const {
+  const raft::Member* member = self();
+  return member != nullptr && member->peer_address != own.peer_address;
 }
 
 // --- health and reporting -----------------------------------------------------------------------
@@ -203,6 +210,9 @@ wire::LeaderHint NodeState::leader_hint() const {
 
 std::vector<wire::MemberInfo> NodeState::member_infos() const {
   std::vector<wire::MemberInfo> infos;
+  // This may be a copy, whose clients must not find the original cluster (MB-14).
+  if (is_duplicate() || (!view.leader && is_at_unrecorded_address() && !RCS_MUTANT("MB-14")))
+    return infos;
   for (const raft::Member& m : view.members.members) {
     if (m.witness) continue;  // a witness serves no clients
     infos.push_back({m.id, m.id == identity.node ? own.client_address : m.client_address,

@@ -33,10 +33,11 @@ enum class Trouble : uint8_t {
   standing,          // this node is not a member, or the other members reject it
   no_newcomers,      // no new connections can be accepted
   nameless,          // this node started after the bootstrap, and does not vote yet
-  bootstrap,         // this node has no data, and waits for the other initial members
+  bootstrap,         // a new cluster waits for its initial members
   key_files,         // the last reload of the keys and the allow list has failed
   contradicted,      // another node leads with a conflicting history
   lost_end,          // the end of the log was missing at startup
+  lost_entries,      // this node lacks entries that it has acknowledged
   failing_calls,     // all recent calls of a method have failed
   plugin_file,       // a plugin that the node started with does not load
   table_service,     // a table service serves, but has a warning
@@ -57,9 +58,11 @@ enum class Trouble : uint8_t {
   diverged,          // the members' states differ, and it is unknown which is correct
   stalled,           // the state machine has been in one call for long
   halted,            // the apply thread has halted at an entry
-  failed,            // storage has failed; this is permanent
+  failed,            // this node is out of service: its storage has failed, or it is a duplicate
+  copy,              // another process runs as this member (members/copies.hpp)
+  second_cluster,    // this node has bootstrapped a cluster, but is a member of another
 };
-constexpr size_t kTroubles = 33;
+constexpr size_t kTroubles = 36;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -123,6 +126,10 @@ struct NodeState {
   void log_line(int level, std::string text);
 
   bool can_take_part() const { return !has(Trouble::failed) && !finished; }
+  // Whether this node has left service for a reason that a restart would only hide.
+  bool is_duplicate() const { return has(Trouble::copy) || has(Trouble::second_cluster); }
+  // Whether the configuration has another peer address for this node than the one it announces.
+  bool is_at_unrecorded_address() const;
   // Whether this node leads, and has applied all entries of earlier leaders.
   bool is_established_leader() const;
   bool serving() const { return cluster_level >= rsm::kLevelFloor && is_established_leader(); }
@@ -178,6 +185,7 @@ struct NodeState {
   const storage::Identity identity;
   const NodeEnvironment environment;
   const wire::Limits wire_limits;
+  const Uuid start_id;  // random, to tell processes with equal data directories apart
 
   // Used by every part.
   raft::Node raft;

@@ -78,9 +78,8 @@ struct Options {
   std::string cluster_name = "raftcs";              // part of a new cluster's identity
   std::vector<ClusterMember> cluster;  // empty in a new directory means a one-node cluster
   std::vector<std::string> join;       // client addresses of the cluster a new node is to join
-  Uuid join_cluster;                   // that cluster's id, once it is known (join.hpp)
+  Uuid join_cluster;                   // its id (join.hpp), or that of a cluster that has called
   bool witness = false;                // for an empty directory; `cluster` decides for its members
-  bool bootstrap_needs_all = false;    // an empty initial member waits for all the others
   std::string restore;                 // a backup or archive to restore into an empty directory
   config::Moment restore_until;        // the point in the archive; by default its end
   Import import;

@@ -71,6 +71,16 @@ bool AddressChanges::said(const raft::Member& member, const Place& place, Durati
   return seen.is_taken = true;
 }
 
+bool AddressChanges::found(const raft::Member& member, const std::string& peer_address,
+                           DurationNs silent_ns, Mono now) {
+  if (peer_address == member.peer_address || has_moved(member.id) ||
+      silent_ns < kElectionTimeoutsToMove * timeout_ns_)
+    return false;
+  searches_.erase(member.id);
+  seen_[member.id] = {{peer_address, {}}, now, true};
+  return true;
+}
+
 bool AddressChanges::record_client_address(const raft::Member& member, const std::string& address) {
   if (address.empty() || address == member.client_address) return false;
   std::string& known = clients_[member.id];

@@ -6,6 +6,7 @@
 // the announced address. This needs no leader: members reconnect first, then the leader updates the
 // configuration. A member cannot detect its own move, so the others notify it. A reachable member
 // never counts as moved, because others may be unable to reach the address it announces.
+// Members pass the moves that they have accepted on to the leader, which may have moved too.
 //
 // If all members move at once, no configured address works. So attempts to reach a silent member
 // alternate with its address from this node's startup settings. A node with two possible addresses
@@ -67,6 +68,13 @@ class AddressChanges {
   // The member sent a hello, and has not heard from this node for `silent_ns`. Returns true if it
   // now counts as moved to `place`, or as back at its configured address.
   bool said(const raft::Member& member, const Place& place, DurationNs silent_ns, Mono now);
+  // Another member reaches it at `peer_address`, and this node has not heard from it for
+  // `silent_ns`. Returns true if it now counts as moved.
+  bool found(const raft::Member& member, const std::string& peer_address, DurationNs silent_ns,
+             Mono now);
+  void still_runs(NodeId id) {
+    if (!has_moved(id)) seen_.erase(id);
+  }
   // Records a member's new client address. Returns true if that was not known yet.
   bool record_client_address(const raft::Member& member, const std::string& address);
   // Returns the peer address to use, or null for the configured one.

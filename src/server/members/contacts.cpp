@@ -18,8 +18,8 @@
 // seen counts as known.
 //
 // A rejected node gets the reason in a contact message to the address it supplied. This affects
-// only its log output and status, with one exception: a node notified of an incarnation mismatch
-// stops assuming its former identity (eligibility.cpp).
+// only its log output and status, unless it has another incarnation (eligibility.cpp) or is a copy
+// (copies.hpp).
 #include "server/members/contacts.hpp"
 
 #include <algorithm>
@@ -104,7 +104,6 @@ bool Contacts::admits(const wire::PeerEnvelope& e, Mono now) {
     return false;
   }
   heard_[e.from] = now;
-  eligibility_.heard(e.from, now);
   return true;
 }
 
@@ -224,17 +223,16 @@ void Contacts::look_elsewhere(Mono now) {
   if (is_new) update_addresses();
 }
 
+void Contacts::send_with_addresses(NodeId peer, wire::PeerContact contact) {
+  contact.address = moves_.says().peer_address;
+  contact.client_address = moves_.says().client_address;
+  node_.send_contact(peer, peer, contact);
+}
+
 // `about` is this node's id if the configuration has an outdated client address for it.
 void Contacts::say_hello(NodeId peer, Index silent_ms, NodeId about) {
-  const Place& place = moves_.says();
-  node_.send_contact(peer, peer,
-                     {place.peer_address,
-                      wire::ContactReason::hello,
-                      silent_ms,
-                      "",
-                      about,
-                      {},
-                      place.client_address});
+  send_with_addresses(peer,
+                      {{}, wire::ContactReason::hello, silent_ms, {}, about, {}, {}, node_.start_id});
 }
 
 // Requires: frames for `peer` are about to be sent.
@@ -270,6 +268,8 @@ void Contacts::take(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
       return;
     case wire::ContactReason::moved:
       return was_moved(e, now);
+    case wire::ContactReason::found:
+      return was_found(e, c, now);
     default:
       return was_refused(e, c, now);
   }
@@ -291,7 +291,6 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
   if (member != nullptr) {
     if (has_known_disk(e, now)) {
       heard_[e.from] = now;
-      eligibility_.heard(e.from, now);
       if (!c.index) eligibility_.accepted_by(e.from, now);
       if (reachable) look_for_move(*member, c, now);
     } else if (reachable)
@@ -313,7 +312,6 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   const NodeId id = member.id;
   const auto silent =
       static_cast<DurationNs>(std::min<uint64_t>(c.index.value, UINT32_MAX)) * kNsPerMs;
-  const std::string before = member.peer_address;
   const bool has_moved = moves_.said(member, {c.address, c.client_address}, silent, now);
   update_addresses();  // the member may have moved, or its search has ended
   // Send this node's address to a member that has not heard from it: both may have moved.
@@ -324,11 +322,27 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
                                         c.client_address + " now, not at " + member.client_address);
     bind_at_ = std::min(bind_at_, now + kBindSoonNs);
   }
-  if (!has_moved) return;
-  node_.log_line(RAFTCS_LOG_INFO, "member " + to_string(id) + " is at " + addresses_[id] +
-                                      " now; it was unreachable at " + before);
-  notify_moved(id);
+  if (has_moved) accept_move(member, now);
+}
+
+void Contacts::accept_move(const raft::Member& member, Mono now) {
+  node_.log_line(RAFTCS_LOG_INFO, "member " + to_string(member.id) + " is at " +
+                                      addresses_[member.id] + " now; it was unreachable at " +
+                                      member.peer_address);
+  notify_moved(member.id);
+  report_address_at_ = now;
   if (node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
+}
+
+// A member that has moved cannot announce that to a leader that has moved too.
+void Contacts::was_found(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
+  const raft::Member* member = raft::find_member(node_.raft.membership(), c.about);
+  if (!admits(e, now) || member == nullptr || c.about == node_.identity.node ||
+      !config::check_endpoint(c.text, false).is_ok() ||
+      !moves_.found(*member, c.text, silent_ns(c.about, now), now))
+    return;
+  update_addresses();
+  accept_move(*member, now);
 }
 
 void Contacts::was_moved(const wire::PeerEnvelope& e, Mono now) {
@@ -340,7 +354,8 @@ void Contacts::was_moved(const wire::PeerEnvelope& e, Mono now) {
 
 // Each rejected address has one connection. The first frame may be lost while it connects.
 void Contacts::refuse(const wire::PeerEnvelope& e, const std::string& address,
-                      wire::ContactReason reason, const std::string& text, Mono now) {
+                      wire::ContactReason reason, const std::string& text, Mono now,
+                      const Uuid& start_id) {
   auto it = std::find_if(refusals_.begin(), refusals_.end(),
                          [&](const Refusal& r) { return r.address == address; });
   if (it == refusals_.end()) {
@@ -355,8 +370,9 @@ void Contacts::refuse(const wire::PeerEnvelope& e, const std::string& address,
   it->asked = now;
   if (now - it->sent < kRefusalPauseNs) return;
   it->sent = now;
+  const Index index = node_.raft.status().membership_index;
   node_.send_contact(slot_id(it->slot), e.from,
-                     {node_.own.peer_address, reason, node_.raft.status().membership_index, text});
+                     {node_.own.peer_address, reason, index, text, {}, {}, {}, start_id});
 }
 
 // Handles another node's report that it rejects this node's frames. A report based on an older
@@ -468,17 +484,23 @@ void Contacts::membership_changed(const raft::Membership& before, Mono now) {
 // --- configuration updates by the leader --------------------------------------------------------
 
 void Contacts::tick(Mono now) {
-  if (now >= report_address_at_) report_client_address(now);
+  if (now >= report_address_at_) report_addresses(now);
   if (now >= bind_at_) bind_disks(now);
 }
 
-void Contacts::report_client_address(Mono now) {
+void Contacts::report_addresses(Mono now) {
   const raft::Member* self = node_.self();
-  const bool is_wrong = self != nullptr && moves_.has_left_clients(*self);
-  report_address_at_ = is_wrong && node_.can_take_part() ? now + kBindAgainNs : Mono::never();
   const NodeId leader = node_.view.leader;
-  if (is_wrong && leader && leader != node_.identity.node)
-    say_hello(leader, Index(), node_.identity.node);
+  const bool follows = leader && leader != node_.identity.node;
+  bool is_outdated = self != nullptr && moves_.has_left_clients(*self);
+  if (is_outdated && follows) say_hello(leader, Index(), node_.identity.node);
+  for (const auto& [id, address] : addresses_) {
+    if (!moves_.has_moved(id) || RCS_MUTANT("MB-15")) continue;
+    is_outdated = true;
+    if (follows && id != leader)
+      send_with_addresses(leader, {{}, wire::ContactReason::found, Index(), address, id});
+  }
+  report_address_at_ = is_outdated && node_.can_take_part() ? now + kBindAgainNs : Mono::never();
 }
 
 // The initial members do not know each other's incarnations. The leader writes those it has seen

@@ -28,7 +28,13 @@ class Contacts {
   void take(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
   // Sends the reason for a rejection to the address that the sender supplied.
   void refuse(const wire::PeerEnvelope& envelope, const std::string& address,
-              wire::ContactReason reason, const std::string& text, Mono now);
+              wire::ContactReason reason, const std::string& text, Mono now,
+              const Uuid& start_id = {});
+
+  // Sends a contact that release 0.10 reads as a greeting, so it gets this node's addresses.
+  void send_with_addresses(NodeId peer, wire::PeerContact contact);
+  // The member still runs at its address, so a process that announces another has not moved.
+  void still_runs(NodeId id) { moves_.still_runs(id); }
 
   // node.view.members has changed from `before`.
   void membership_changed(const raft::Membership& before, Mono now);
@@ -78,7 +84,7 @@ class Contacts {
   };
 
   void bind_disks(Mono now);
-  void report_client_address(Mono now);
+  void report_addresses(Mono now);
   void say_hello(NodeId peer, Index silent_ms, NodeId about = {});
   bool is_being_admitted() const;
   bool contradicts_commit(const wire::PeerContact& known) const;
@@ -93,6 +99,8 @@ class Contacts {
   void report_foreign_nodes();
   void update_addresses();
   void look_for_move(const raft::Member& member, const wire::PeerContact& contact, Mono now);
+  void accept_move(const raft::Member& member, Mono now);
+  void was_found(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now);
   void notify_moved(NodeId peer);
   void was_moved(const wire::PeerEnvelope& envelope, Mono now);
 
@@ -115,7 +123,7 @@ class Contacts {
     Mono heard;
   } witness_;  // see of_another_history()
   Mono bind_at_ = Mono::never();
-  Mono report_address_at_;  // when to report this node's client address to the leader
+  Mono report_address_at_;  // when to report unrecorded addresses to the leader
 };
 
 }  // namespace raftcs::server

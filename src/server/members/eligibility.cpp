@@ -8,15 +8,14 @@
 //
 // An initial member has only the first configuration. So does a member restarted with its original
 // settings after losing its disk; two of those are a majority of three and would bootstrap an empty
-// cluster despite the third's data. So an initial member first contacts the others
-// (docs/decisions/0047-bootstrap.md), and participates once all respond or after a timeout, which
-// server.bootstrap_needs_all turns off. A member that knows another incarnation of its id rejects
-// it (contacts.cpp), preventing bootstrap.
+// cluster despite the third's data. So an initial member participates only once all the others have
+// accepted its incarnation (docs/decisions/0047-bootstrap.md). A member that knows another
+// incarnation of its id rejects it (contacts.cpp), preventing bootstrap.
 //
-// That member may be down. So an empty node also suspects a lost disk when a candidate with more
-// than the first configuration requests its vote. It abstains from elections until a configuration,
-// local or reported by a member, lists its incarnation. The first leader's first entry lists the
-// incarnations of all who voted for it (raft/election.cpp), so bootstrap can resume after a crash.
+// An empty node also suspects a lost disk when a candidate with more than the first configuration
+// requests its vote. It abstains from elections until a configuration, local or reported by a
+// member, lists its incarnation. The first leader's first entry lists the incarnations that it
+// knows (raft/election.cpp), so bootstrap can resume after a crash, without waiting for all.
 //
 // Invariants:
 //  - No vote and no election without may_vote().
@@ -28,12 +27,14 @@
 
 #include "base/mutant.hpp"
 #include "raft/membership.hpp"
+#include "raft/quorum.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kBootstrapGreetingNs = 100 * kNsPerMs;
-constexpr DurationNs kBootstrapWaitNs = 2 * kNsPerSecond;  // then silent members count as down
+constexpr DurationNs kBootstrapWarningNs = 2 * kNsPerSecond;
+constexpr int kElectionTimeoutsToBeRefused = 3;  // several greetings, and the answers to them
 
 bool asks_with_a_log(const raft::Message& m) {
   const auto* request = std::get_if<raft::VoteRequest>(&m.body);
@@ -54,7 +55,7 @@ bool Eligibility::may_vote() const {
 
 void Eligibility::update() {
   const bool votes = may_vote();
-  node_.raft.set_passive(!votes);
+  node_.raft.set_passive(!votes || campaigns_at_ != Mono::never());
   node_.raft.set_last_choice(node_.refuses_leadership());
   if (on_update) on_update();
   if (votes == !node_.has(Trouble::nameless)) return;
@@ -105,6 +106,11 @@ void Eligibility::filter(std::vector<raft::Message>* messages) const {
 // --- initial members ----------------------------------------------------------------------------
 
 Eligibility::Eligibility(NodeState& node, Mono now) : node_(node) {
+  // The only voter needs no answer to win, so its copy would lead the learners before they could
+  // refuse it.
+  if (node_.is_at_unrecorded_address() && node_.raft.membership().members.size() > 1 &&
+      raft::voter_sets(node_.raft.membership()).is_sole(node_.identity.node))
+    campaigns_at_ = now + kElectionTimeoutsToBeRefused * node_.options.election_timeout_ns;
   const raft::Member* self = node_.self();
   if (node_.identity.joined || node_.raft.status().last != Index(1)) return;
   if (self == nullptr || !self->incarnation.is_zero()) return;  // its incarnation is bound
@@ -112,56 +118,43 @@ Eligibility::Eligibility(NodeState& node, Mono now) : node_(node) {
     if (m.id != node_.identity.node) waits_for_.insert(m.id);
   if (waits_for_.empty()) return;
   asks_at_ = now;
-  until_ = now + kBootstrapWaitNs;
+  warns_at_ = now + kBootstrapWarningNs;
 }
 
 void Eligibility::tick(Mono now) {
-  asks_at_ = now + kBootstrapGreetingNs;
-  const bool is_settled = waits_for_.empty() || other_disk_ || node_.raft.status().last != Index(1);
-  const bool is_overdue = !is_settled && now >= until_;
-  if (node_.options.bootstrap_needs_all)
-    node_.set_warning(Trouble::bootstrap, is_overdue ? wait_for_members() : Status::ok(),
-                      "this node no longer waits for the initial members");
-  else if (is_overdue)
-    warn_of_unreached_members();
-  if (is_settled || (is_overdue && !node_.options.bootstrap_needs_all)) {
-    waits_for_.clear();
-    asks_at_ = Mono::never();
+  if (now >= campaigns_at_) {
+    campaigns_at_ = Mono::never();
     update();
-    return;
   }
-  // A greeting that reports some silence is answered.
-  const Index silent_ms(node_.options.bootstrap_needs_all ? 1 : 0);
-  for (NodeId peer : waits_for_)
-    node_.send_contact(peer, peer,
-                       {node_.own.peer_address, wire::ContactReason::hello, silent_ms, ""});
+  if (now >= asks_at_) ask_initial_members(now);
 }
 
-std::string Eligibility::unreached_ids() const {
-  std::string ids;
-  for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);
-  return ids;
+void Eligibility::ask_initial_members(Mono now) {
+  const bool is_overdue = now >= warns_at_;
+  const bool is_settled = waits_for_.empty() || other_disk_ || vouched_for_ ||
+                          node_.raft.status().last != Index(1) ||
+                          (is_overdue && RCS_MUTANT("RC-10"));
+  node_.set_warning(Trouble::bootstrap,
+                    is_overdue && !is_settled ? wait_for_members() : Status::ok(),
+                    "this node no longer waits for the initial members");
+  asks_at_ = is_settled ? Mono::never() : now + kBootstrapGreetingNs;
+  if (is_settled) {
+    waits_for_.clear();
+    return update();
+  }
+  // A greeting that reports some silence is answered.
+  for (NodeId peer : waits_for_)
+    node_.send_contact(peer, peer,
+                       {node_.own.peer_address, wire::ContactReason::hello, Index(1), ""});
 }
 
 Status Eligibility::wait_for_members() const {
-  return {RAFTCS_ERR_UNREACHABLE, "this node has no data and waits for member " + unreached_ids() +
-                                      ", which may have the cluster's data. Start that member, or "
-                                      "make it reachable (server.bootstrap_needs_all)"};
-}
-
-// Only warns: silent members may have data, but a first start must not wait for a missing machine.
-void Eligibility::warn_of_unreached_members() {
-  node_.log_line(
-      RAFTCS_LOG_WARNING,
-      "this node has no data and may bootstrap a cluster without having reached member " +
-          unreached_ids() +
-          ". If the cluster already exists, stop this node and first start the members that have "
-          "its data");
-}
-
-// A member with data may greet this node before it refuses its disk.
-void Eligibility::heard(NodeId peer, Mono now) {
-  if (!node_.options.bootstrap_needs_all) accepted_by(peer, now);
+  std::string ids;
+  for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);
+  return {RAFTCS_ERR_UNREACHABLE,
+          "this node has no data and waits for member " + ids +
+              ", which may have the cluster's data: a cluster forms only when all its initial "
+              "members run. Start that member with the same server.cluster, or make it reachable"};
 }
 
 void Eligibility::accepted_by(NodeId peer, Mono now) {

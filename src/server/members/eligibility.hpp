@@ -1,9 +1,9 @@
 // eligibility.hpp: whether this node may vote, campaign and bootstrap a cluster (eligibility.cpp).
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <set>
-#include <string>
 #include <vector>
 
 #include "server/core/node_state.hpp"
@@ -28,17 +28,15 @@ class Eligibility {
   // A member knows this incarnation, so this node has lost no vote or acknowledged entry.
   void vouched_for();
 
-  void heard(NodeId peer, Mono now);  // an initial member waits for the others
   // The peer has answered a greeting, so it knows no other incarnation of this node.
   void accepted_by(NodeId peer, Mono now);
   void tick(Mono now);
   void stop() { asks_at_ = Mono::never(); }
-  Mono next() const { return asks_at_; }
+  Mono next() const { return std::min(asks_at_, campaigns_at_); }
 
  private:
-  std::string unreached_ids() const;
+  void ask_initial_members(Mono now);
   Status wait_for_members() const;
-  void warn_of_unreached_members();
 
   NodeState& node_;
   bool other_disk_ = false;
@@ -46,7 +44,8 @@ class Eligibility {
   bool vouched_for_ = false;      // a member has confirmed this node's incarnation
   std::set<NodeId> waits_for_;    // initial members that have not responded yet
   Mono asks_at_ = Mono::never();  // next greeting; never, unless this node waits
-  Mono until_;                    // when this node stops waiting for the others
+  Mono warns_at_;                 // from then on, health names those members
+  Mono campaigns_at_ = Mono::never();  // unless never, this node starts no election before
 };
 
 }  // namespace raftcs::server

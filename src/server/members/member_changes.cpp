@@ -434,6 +434,7 @@ nlohmann::json MemberChanges::to_json() const {
 // The configuration in force; a leader adds what it knows of each member.
 std::string MemberChanges::members_json() const {
   json reply = json::array();
+  if (node_.is_duplicate()) return text_of(reply);  // tools would go on to the original's members
   const raft::NodeStatus status = node_.raft.status();
   const bool leads = node_.can_take_part() && status.role == raft::Role::leader;
   for (const raft::Member& m : node_.raft.membership().members) {

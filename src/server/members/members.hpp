@@ -3,6 +3,7 @@
 
 #include "server/members/clocks.hpp"
 #include "server/members/contacts.hpp"
+#include "server/members/copies.hpp"
 #include "server/members/eligibility.hpp"
 #include "server/members/healing.hpp"
 #include "server/members/leaderless.hpp"
@@ -10,6 +11,7 @@
 #include "server/members/member_changes.hpp"
 #include "server/members/member_facts.hpp"
 #include "server/members/membership_state.hpp"
+#include "server/members/sole_founder.hpp"
 #include "server/members/unreachable_members.hpp"
 
 namespace raftcs::server {
@@ -19,6 +21,8 @@ struct Members {
       : standing(node, image),
         eligibility(node, now),
         contacts(node, standing, eligibility),
+        copies(node, contacts),
+        founder(node),
         absences(node, contacts),
         clocks(node),
         leaderless(node, standing, eligibility, contacts, now),
@@ -51,6 +55,7 @@ struct Members {
 
   void membership_changed(const raft::Membership& before, Mono now) {
     contacts.membership_changed(before, now);
+    founder.membership_changed();
     healing.look_for_returning(now);
   }
   void leader_changed(Mono now);
@@ -66,6 +71,8 @@ struct Members {
   Standing standing;
   Eligibility eligibility;
   Contacts contacts;
+  Copies copies;
+  SoleFounder founder;
   UnreachableMembers absences;
   Clocks clocks;
   Leaderless leaderless;

@@ -1,6 +1,8 @@
 // membership_state.cpp: see membership_state.hpp.
 #include "server/members/membership_state.hpp"
 
+#include <format>
+
 #include "raft/membership.hpp"
 
 namespace raftcs::server {
@@ -104,6 +106,21 @@ void Standing::update() {
         RAFTCS_LOG_INFO,
         "this node is a " + (node_.identity.witness ? "witness" : now_is) + " of the cluster");
   node_.update_health();
+}
+
+// A new disk lacks the entries of the former one, which its rejection reports.
+void Standing::report_lost_entries() {
+  const std::optional<Index> lost = node_.raft.lost_entry();
+  if (!lost && !node_.has(Trouble::lost_entries)) return;
+  Status condition;
+  if (lost && node_.raft.disk_is_named())
+    condition = {RAFTCS_ERR_CORRUPT,
+                 std::format("this node has lost entries that it had acknowledged, up to {}: its "
+                             "data directory is an earlier copy, or its disk has lost synced "
+                             "writes. The leader sends them again. Until then this node votes "
+                             "only for a member that has them, so keep it running",
+                             lost->value)};
+  node_.set_warning(Trouble::lost_entries, condition, "this node has the lost entries again");
 }
 
 // --- rejoining after corruption -----------------------------------------------------------------

@@ -26,6 +26,8 @@ class Standing {
   // the reverse.
   void look_at(const raft::Message& message);
 
+  void report_lost_entries();  // in health, while the log lacks acknowledged entries
+
   // A node that rejoins after corruption exchanges no Raft messages until the leader readmits it.
   bool takes_frames() const { return !node_.is_healing() || is_readmitted_; }
   void ask_to_be_taken_in(NodeId peer);

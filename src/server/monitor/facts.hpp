@@ -43,7 +43,7 @@ struct Facts : MembersFacts, SessionFacts {
   bool is_serving = false;   // this node is the leader and serves clients
   bool has_quorum = false;   // a leader reaches a majority; a follower has a leader
   bool is_draining = false;  // draining or stopping
-  bool has_failed = false;   // does not participate until it is restarted
+  bool needs_restart = false;  // does not participate until it is restarted
   bool has_loaded_files = false;
   bool has_awaited_replay = false;  // see PluginAdvice
   bool is_caught_up = false;

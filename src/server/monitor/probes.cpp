@@ -11,7 +11,7 @@ constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;  // the loop iterates m
 Probe is_live(Phase phase, const Facts& f, Mono now) {
   if (phase == Phase::starting) return {true, "starting: the log is being read"};
   if (phase == Phase::stopped) return {false, "the server has stopped"};
-  if (f.has_failed) return {false, "is out of service until it is restarted: " + f.health};
+  if (f.needs_restart) return {false, "is out of service until it is restarted: " + f.health};
   if (now - f.at >= kStandsAfterNs)
     return {false, "the event loop has been stalled for " +
                        std::to_string((now - f.at) / kNsPerSecond) + " s"};

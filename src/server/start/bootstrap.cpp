@@ -72,6 +72,10 @@ Result<raft::Membership> first_membership(const Options& options) {
   return membership;
 }
 
+bool joins(const Options& options) {
+  return !options.join.empty() || !options.join_cluster.is_zero();
+}
+
 // Of an empty directory.
 bool founds_or_joins_as_witness(const Options& options) {
   return options.witness ||
@@ -88,7 +92,7 @@ Status make(sys::FileSystem& fs, const Options& options, sys::RandomSource& rand
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "a witness only votes, alongside two members with the data: give it their client "
             "addresses in server.join, or the initial members of a new cluster in server.cluster"};
-  if (!options.join.empty()) {
+  if (joins(options)) {
     identity.cluster = options.join_cluster;
     identity.joined = true;
   } else {
@@ -188,6 +192,10 @@ Status check_owner(const Options& options, const storage::Identity& owner) {
               " a witness, remove it from the cluster, and add it with an empty directory"};
 }
 
+bool bootstraps_alone(const Options& options) {
+  return !joins(options) && options.cluster.size() <= 1 && !options.witness;
+}
+
 bool is_witness(sys::FileSystem& fs, const Options& options) {
   if (const auto identity = storage::read_identity(fs, options.data_dir)) return identity->witness;
   const auto position = fs.exists(storage::join_path(options.data_dir, storage::kPositionName));
@@ -237,7 +245,7 @@ Result<std::unique_ptr<storage::DataDir>> open_data_dir(sys::FileSystem& fs, con
 Result<raft::BootImage> boot_image(storage::DataDir& dir, const Options& options) {
   raft::BootImage image = dir.take_boot_image();
   if (image.snapshot || !image.entries.empty() || image.hard_state.term) return image;
-  if (!options.join.empty() || dir.healing() != nullptr) return join_image(dir);
+  if (joins(options) || dir.healing() != nullptr) return join_image(dir);
   RCS_ASSIGN(founded, founded_cluster(options, dir.identity().incarnation));
   if (founded != dir.identity().cluster)
     return {RAFTCS_ERR_BAD_STATE,

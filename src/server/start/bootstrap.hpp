@@ -24,6 +24,9 @@ Result<Uuid> founded_cluster(const Options& options, const Uuid& incarnation);
 // An error when the directory belongs to another node than the settings say.
 Status check_owner(const Options& options, const storage::Identity& owner);
 
+// Whether these settings make an empty directory a cluster of one, also by a restore or an import.
+bool bootstraps_alone(const Options& options);
+
 // What the directory was made for, or will be.
 bool is_witness(sys::FileSystem& fs, const Options& options);
 // Whether a service has its own directory there.

@@ -22,12 +22,7 @@ Result<std::string> plugins_text(sys::FileSystem& fs, const std::string& directo
 }
 
 Result<std::string> future_of(sys::FileSystem& fs, const Options& o) {
-  RCS_ASSIGN(there, fs.exists(o.data_dir));
-  bool is_made = false;
-  if (there) {
-    RCS_ASSIGN(made, storage::DataDir::is_initialised(fs, o.data_dir));
-    is_made = made;
-  }
+  RCS_ASSIGN(is_made, storage::DataDir::is_initialised(fs, o.data_dir));
   const std::string node = "node " + to_string(o.id);
   if (is_made) {
     RCS_ASSIGN(identity, storage::read_identity(fs, o.data_dir));

@@ -1,0 +1,60 @@
+// copies.cpp: see copies.hpp.
+#include "server/members/copies.hpp"
+
+#include <format>
+#include <utility>
+
+#include "base/mutant.hpp"
+#include "config/settings.hpp"
+#include "raft/membership.hpp"
+
+namespace raftcs::server {
+
+// The process at the recorded address is never the newcomer. Otherwise members that use different
+// addresses would refuse both processes.
+void Copies::greeted(const wire::PeerEnvelope& e, const wire::PeerContact& hello) {
+  const raft::Member* member = raft::find_member(node_.raft.membership(), e.from);
+  const auto in_use = contacts_.peers().find(e.from);
+  if (hello.start_id.is_zero() || e.cluster != node_.identity.cluster || member == nullptr ||
+      member->incarnation != e.incarnation || hello.address == member->peer_address ||
+      in_use == contacts_.peers().end() || hello.address == in_use->second || RCS_MUTANT("MB-13"))
+    return;
+  contacts_.send_with_addresses(
+      e.from,
+      {{}, wire::ContactReason::asks_running, Index(), hello.address, {}, {}, {}, hello.start_id});
+}
+
+void Copies::asked(const wire::PeerEnvelope& e, const wire::PeerContact& question, Mono now) {
+  if (!contacts_.admits(e, now) || question.start_id == node_.start_id) return;
+  wire::PeerContact answer = question;
+  answer.reason = wire::ContactReason::is_running;
+  contacts_.send_with_addresses(e.from, std::move(answer));
+}
+
+void Copies::answered(const wire::PeerEnvelope& e, const wire::PeerContact& answer, Mono now) {
+  if (!contacts_.admits(e, now) || !config::check_endpoint(answer.text, false).is_ok()) return;
+  contacts_.still_runs(e.from);
+  contacts_.refuse(e, answer.text, wire::ContactReason::is_copy, {}, now, answer.start_id);
+  if (std::exchange(logged_[e.from], answer.start_id) == answer.start_id) return;
+  node_.log_line(RAFTCS_LOG_WARNING,
+                 std::format("the process at {} runs on a copy of the data directory of member {}, "
+                             "which is running too; the copy is refused",
+                             answer.text, e.from.value));
+}
+
+// A member that has missed this node's move may take the process at the old address for the
+// original.
+Status Copies::refused(const wire::PeerEnvelope& e, const wire::PeerContact& refusal, Mono now) {
+  if (refusal.start_id != node_.start_id || !contacts_.admits(e, now) ||
+      (!node_.is_at_unrecorded_address() && refusal.index < node_.raft.status().membership_index))
+    return Status::ok();
+  return {RAFTCS_ERR_NOT_MEMBER,
+          std::format("another process runs as member {} with the same data, says member {}: this "
+                      "data directory is a copy. Stop this node. To make a separate cluster from "
+                      "it, such as for staging, run 'raftcs force-new-cluster --data DIR' and "
+                      "start it without --cluster. To move the member here, stop the other "
+                      "process first, and copy its directory again",
+                      node_.identity.node.value, e.from.value)};
+}
+
+}  // namespace raftcs::server

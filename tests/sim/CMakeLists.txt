@@ -12,7 +12,8 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     chain_export.cpp chain_jobs.cpp index_oracle.cpp sim_watches.cpp sim_feed.cpp
     session_model_tables.cpp chain_service.cpp table_oracle.cpp sim_tables.cpp sim_table_workers.cpp
     sim_table_pressure.cpp sim_deployments.cpp session_model_cache.cpp sim_access.cpp
-    sim_shared_client.cpp sim_time.cpp sim_leases.cpp sim_priorities.cpp sim_reads.cpp)
+    sim_shared_client.cpp sim_time.cpp sim_leases.cpp sim_priorities.cpp sim_reads.cpp
+    sim_copies.cpp sim_swapped_disks.cpp)
   set_source_files_properties(
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)  # as for that tool

@@ -202,7 +202,7 @@ raftcs_status_t restore(void* sm, const raftcs_snapshot_info_t*, const raftcs_re
 raftcs_sm_type_t make_type(uint32_t version_max) {
   raftcs_sm_type_t t{};
   t.struct_size = sizeof t;
-  t.flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_BEGIN_HIGHEST;
+  t.flags = RAFTCS_SM_CONCURRENT_SNAPSHOT;
   t.id = kLedgerType;
   t.snapshot_version_write = t.snapshot_version_read_min = 1;
   t.apply_version_min = 1;

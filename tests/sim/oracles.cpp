@@ -102,7 +102,7 @@ void Cluster::check_leader(SimNode& n, const raft::NodeStatus& s) {
   for (const raft::PeerProgress& p : s.peers) {
     if (p.next <= p.match) fail("next is not above match");
     SimNode& peer = node(p.id);
-    if (!peer.up || peer.wiped || peer.broken) continue;
+    if (!peer.up || peer.wiped || peer.broken || disks_.is_put_back(peer.id)) continue;
     raft::NodeStatus theirs = peer.node->raft_status();
     if (theirs.term > s.term) continue;
     // Nothing is known of a peer before it has answered in this term (LR-03).

@@ -49,7 +49,7 @@ void Cluster::check_vote(SimNode& n, const raft::NodeStatus& s) {
   n.voted_for = s.vote;
   n.voted_disk = n.incarnation;
   const bool fresh = chosen_.insert({s.term.value, n.id.value, s.vote.value, n.incarnation}).second;
-  if (!fresh || s.vote == n.id) return;
+  if (!fresh || s.vote == n.id || disks_.is_put_back(n.id)) return;  // LR-14 sets a vote
   const auto asked = asked_with_.find({s.vote.value, s.term.value});
   const auto own = log_end(n, s);
   if (asked == asked_with_.end() || !own) return;
@@ -123,7 +123,7 @@ void Cluster::check_counted(const SimNode& n, const raft::NodeStatus& s, Index b
 }
 
 // LR-04: what a leader knows to be stored by a peer stays so while it leads, unless the peer has
-// just become a member, or has got another disk.
+// just become a member, has got another disk, or has lost entries (LR-14).
 void Cluster::check_match(SimNode& n, const raft::NodeStatus& s) {
   if (n.led_term != s.term) {
     n.led_match.clear();
@@ -134,7 +134,7 @@ void Cluster::check_match(SimNode& n, const raft::NodeStatus& s) {
   }
   for (const raft::PeerProgress& p : s.peers) {
     Index& before = n.led_match[p.id];
-    if (p.match < before)
+    if (p.match < before && node(p.id).put_back_in != s.term)
       fail("leader " + to_string(n.id) + " forgets that node " + to_string(p.id) + " stores " +
            to_string(before));
     before = p.match;

@@ -17,12 +17,8 @@ constexpr DurationNs kFirstPriorityPauseNs = 4'500 * kNsPerMs;
 // A process that was resumed keeps new commands back for what its token names and nobody asks for
 // again, as long as its session may be silent.
 constexpr DurationNs kClaimNs = 30 * kNsPerSecond;
-// A founder waits for those who do not answer, two seconds on the slowest of clocks (decision
-// 0047).
-constexpr DurationNs kFounderNs = 2'300 * kNsPerMs;
-// Clients of a table service wait 30 s for an initial member that has never started. A deployment
-// waits as long for a member that halted before it reported its file. The leader notices the end
-// within 3 s. Both are on the slowest of clocks.
+// A deployment waits 30 s for a member that halted before it reported its file. The leader notices
+// the end within 3 s. Both are on the slowest of clocks.
 constexpr DurationNs kLateMemberNs = 37 * kNsPerSecond;
 constexpr uint64_t kSmallAppendBytes = 1024;
 constexpr uint64_t kSmallApplyWindowBytes = 1024;  // a read of the log then holds one entry
@@ -37,13 +33,6 @@ void Cluster::expect_an_end() {
     if (!n->wiped && n->frozen == Frozen::no)
       awake_at_ = std::max({awake_at_, n->paused_until, n->stalled_until});
   for (const SimClient& c : clients_) awake_at_ = std::max(awake_at_, c.paused_until);
-  const bool founds = std::any_of(nodes_.begin(), nodes_.end(), [](const auto& n) {
-    return n->up && n->frozen == Frozen::no && n->node->raft_status().last <= Index(1);
-  });
-  // Seed 1210761; and who begins anew greets as a stranger, seed 7101598.
-  if (founds && (anybody_frozen() ||
-                 std::any_of(nodes_.begin(), nodes_.end(), [](const auto& n) { return n->wiped; })))
-    awake_at_ = std::max(awake_at_, now_ + kFounderNs);
   catching_up_ns_ = catching_up() + sending_snapshots();
   paced_reading_ns_ = paced_reading();
   leader_at_ = Mono::never();
@@ -123,17 +112,10 @@ std::array<Cluster::Allowance, 6> Cluster::allowances() const {
   const DurationNs sending = slow ? 3 * chunks * 120 * p_.disk_mean_ns : 0;
   // Behind a wall a new client waits for each server in turn, and only one of them answers.
   const DurationNs searching = p_.walls ? (p_.nodes - 1) * kSilentServerNs : 0;
-  const bool is_bootstrapping =
-      p_.tables > 0 && std::ranges::any_of(model_.live_sessions(), [](const rsm::SessionInfo& s) {
-        return s.id == rsm::bootstrap_session_id();
-      });
-  const bool lacks_member = std::ranges::any_of(
-      nodes_, [](const auto& n) { return n->wiped || n->frozen != Frozen::no; });
   const bool may_lack_report =
       p_.tables > 0 && p_.code_changes &&
       std::ranges::any_of(nodes_, [](const auto& n) { return n->frozen == Frozen::stands; });
-  const DurationNs late_member =
-      (is_bootstrapping && lacks_member) || may_lack_report ? kLateMemberNs : 0;
+  const DurationNs late_member = may_lack_report ? kLateMemberNs : 0;
   return {{{"time for reserved ids", claims},
            {"time for a slow disk", sending},
            {"time for a firewall", searching},

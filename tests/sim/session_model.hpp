@@ -65,6 +65,7 @@ class SessionModel {
   // How long that was after an entry.
   uint64_t ledger_at(Index index) const { return ledger_at_[index.value]; }
   // The behaviour version of the ledger after an entry.
+  bool has_service(const std::string& name) const;
   uint32_t version_at(Index index) const { return version_at_[index.value]; }
   const std::map<std::string, uint64_t>& kinds() const { return kinds_; }
   // The names of the services beside the ledger (spare_machine.hpp).
@@ -156,7 +157,6 @@ class SessionModel {
   bool has_place(Session& s, RequestId id);
   struct Service;
   Service* service(ServiceNum num);
-  bool has_service(const std::string& name) const;
   void begin_import(Service& tables, const rsm::ExportedService& exported);
   void write_tables(Service& tables, const rsm::Transaction& op);
   void run_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply);

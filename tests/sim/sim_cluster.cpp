@@ -130,6 +130,7 @@ void Cluster::start(SimNode& n) {
   n.unreported = n.unreported_applies = 0;
   n.stalled_until = Mono();
   n.ticks.clear();
+  n.links_to_copy.clear();
   n.seen_commit = n.seen_applied = n.seen_snapshot = n.seen_durable = n.seen_config = Index();
   n.told_applied = Index();
   n.log_terms.clear();
@@ -230,6 +231,7 @@ void Cluster::drive(SimNode& n) {
   if (p_.churn && faulty_) leave_alone_with_a_change(n);
   if (n.broken && !e.peer_frames.empty())
     fail("node " + to_string(n.id) + " talks to peers after its disk failed");
+  if (p_.copies) copies_.divert(n, &e);
   for (const auto& f : e.peer_frames) send_peer(n, f.peer, f.frame);
   for (const auto& f : e.client_frames) send_client(n, f.conn, f.frame);
   for (const auto& line : e.lines) check_line(n, line.text);
@@ -279,6 +281,7 @@ bool Cluster::step() {
   ++report_.events;
   item.what();
   if (healed_ && keeps_log_for_absent()) note_needed_logs();
+  if (p_.rollbacks) disks_.watch_rollback();
   if (p_.planted) planted_failure();
   return true;
 }
@@ -331,6 +334,7 @@ Report Cluster::run() {
   if (report_.ok && p_.engines && !all_is_lost_) settle_engines();
   if (report_.ok && p_.direct_reads && !all_is_lost_) direct_reads_.check_progress();
   const bool is_settled = report_.ok && (!p_.priorities || (!all_is_lost_ && priorities_.check()));
+  if (is_settled && report_.ok && p_.copies && !all_is_lost_) copies_.check_refusal();
   if (is_settled && report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas)
     stay_calm();
   if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();

@@ -80,6 +80,9 @@ struct Profile {
   bool wipes = false;          // one node comes back with an empty disk
   bool early_wipe = false;     // and does so in the cluster's first moments
   bool readmits = false;       // and is admitted again
+  bool rollbacks = false;      // a follower comes back with an earlier state of its disk
+  bool empty_disks = false;    // all members but one run on empty disks for a while
+  bool copies = false;         // a further process runs on a copy of a member's disk
   bool bit_rot = false;        // a byte of one node's log is wrong when it starts
   bool live_rot = false;       // or of a log or snapshot, while it runs: scrubbing finds it
   bool churn = false;          // members are added, promoted, removed, replaced

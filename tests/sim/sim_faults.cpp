@@ -95,6 +95,10 @@ const std::vector<Cluster::FaultKind>& Cluster::fault_kinds() {
          const uint32_t c = w.any_client();
          w.close_session(c, w.clients_[c].sessions[w.faults_.below(w.p_.sessions)]);
        }},
+      {"a rollback", &Profile::rollbacks, [](Cluster& w, SimNode& n) { w.disks_.roll_back(n); }},
+      {"empty disks", &Profile::empty_disks,
+       [](Cluster& w, SimNode& n) { w.disks_.empty_all_but(n); }},
+      {"a copy", &Profile::copies, [](Cluster& w, SimNode& n) { w.copies_.run_briefly(n); }},
   };
   return kinds;
 }

@@ -33,6 +33,7 @@ void Cluster::heal() {
   mend_all();
   while (!held_.empty()) release_late(held_.size() - 1);
   note("healed");
+  disks_.end_empty_disks();
   check_durable();
   tables_.heal();
   for (auto& n : nodes_) {
@@ -56,9 +57,10 @@ void Cluster::heal() {
   expect_an_end();
 }
 
-// All voters are there, and stay: a majority of them is enough, whichever it is. Where the founding
-// was interrupted it may take the one that has a log (members/eligibility.cpp).
+// All voters are there, and stay: a majority of them is enough, whichever it is. But a new cluster
+// needs all members until it has its services.
 bool Cluster::can_freeze() const {
+  if (!model_.has_service("ledger") || disks_.is_any_put_back()) return false;
   if (p_.corrupt_files) return false;  // the only intact copy may be on any node
   if (p_.churn || p_.nodes < 3 || p_.witness != 0 || p_.walls || anybody_rots()) return false;
   return std::none_of(nodes_.begin(), nodes_.end(), [](const auto& n) {

@@ -10,12 +10,9 @@
 // earlier writes prove nothing. A member that reopens its directory with the same incarnation must
 // have lost nothing, which opened_after_loss checks against a copy made before the loss.
 //
-// These cases are not simulated, because they may lose more. First, overlapping losses that affect
-// more than a minority. Second, an empty disk that forms a majority with members that have no
-// entries: they may bootstrap an empty cluster, while the others keep their data (decision 0047).
-// Third, corruption when a majority needs members without entries besides one that has some, or
-// members whose incarnation the first leader did not know yet: they cannot prove that they have
-// lost nothing, and wait for an operator.
+// These cases are not simulated, because they wait for an operator: overlapping losses that affect
+// more than a minority, and a loss while a majority needs members that have no entries, or whose
+// incarnation is not recorded yet. These cannot prove that they have lost nothing.
 #include <algorithm>
 
 #include "raft/membership.hpp"
@@ -34,11 +31,6 @@ bool was_founded(const SimNode& n) {
   const std::optional<Left> left = left_of(n);
   return left && (left->image.snapshot ||
                   (!left->image.entries.empty() && left->image.entries.back().index > Index(1)));
-}
-
-// Also true while the first leader's first entry is not durable yet.
-bool is_being_founded(const SimNode& n) {
-  return was_founded(n) || (n.up && n.node->raft_status().last > Index(1));
 }
 
 // Returns the last configuration in the node's log, committed or not.
@@ -68,6 +60,8 @@ bool Cluster::is_known(const SimNode& n) const {
 
 bool Cluster::may_lose(const SimNode& n, bool everything) const {
   if (!n.up || n.broken || n.paused_until > now_ || n.dir->healing() != nullptr) return false;
+  // A new cluster creates its services only when all members have reported.
+  if (everything && !p_.readmits && !model_.has_service("ledger")) return false;
   if (p_.witness != 0) return status_allows_a_loss();
   const auto lost = std::count_if(nodes_.begin(), nodes_.end(),
                                   [](const auto& each) { return each->wiped || each->rots; });
@@ -76,11 +70,7 @@ bool Cluster::may_lose(const SimNode& n, bool everything) const {
     return each.get() == &n || each->wiped || !is_known(*each);
   });
   // If half of the members are empty, no majority can prove that it lost nothing (seed 80370).
-  if (2 * static_cast<size_t>(empty) < nodes_.size()) return true;
-  // A member with some data left knows that it must not bootstrap. So do the others, unless one
-  // member is further ahead.
-  return !everything && std::none_of(nodes_.begin(), nodes_.end(),
-                                     [](const auto& each) { return is_being_founded(*each); });
+  return 2 * static_cast<size_t>(empty) < nodes_.size();
 }
 
 // Corrupts or removes files on one node after another, until the fault phase ends.

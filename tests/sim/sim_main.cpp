@@ -210,6 +210,9 @@ constexpr const char* kSometimes[] = {
 
 // What it must also have met if its seeds mix in the features that have ranges of their own.
 constexpr const char* kSometimesMixed[] = {
+    "a copy was refused",
+    "a disk that was put back got its entries again",
+    "a majority ran on empty disks",
     "a direct read was not current",
     "a lease outlasted an election",
     "an engine began with a checkpoint",

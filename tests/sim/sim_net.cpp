@@ -46,11 +46,12 @@ void Cluster::send_peer(SimNode& from, NodeId to, const Bytes& frame) {
 }
 
 // A frame sent to an earlier process of that node went into a connection that is gone.
-void Cluster::put_peer(NodeId, NodeId to, const Bytes& frame, Mono when, bool late) {
+void Cluster::put_peer(NodeId from, NodeId to, const Bytes& frame, Mono when, bool late) {
   SimNode& target = node(to);
   uint64_t life = target.life;
-  at(when, [this, &target, frame, life, late] {
-    with_node(target, life, [this, &target, frame, late] {
+  at(when, [this, from, &target, frame, life, late] {
+    with_node(target, life, [this, from, &target, frame, late] {
+      if (disks_.separates(from, target.id)) return;
       const std::optional<Answer> answer = note_answers(target, frame);
       target.node->peer_frame(frame, target.clock.local(now_));
       if (answer) check_effect(target, *answer);

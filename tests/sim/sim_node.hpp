@@ -94,6 +94,8 @@ struct SimNode : test::NodeProcess {
   bool wiped = false;         // out of the cluster for good
   Mono lost_at;               // global; its last data loss, or a later reply from before that
   Index lost_to;              // its disk held entries up to here when it was lost or damaged
+  Term put_back_in;           // the leader of this term may forget what the node stores
+  std::set<NodeId> links_to_copy;  // of this process (sim_copies.hpp)
   bool rotten = false;        // its data was damaged: as wiped, until it is a voter again
   bool is_cut = false;        // its log file has lost its end, and it was not opened since
   std::optional<Left> had;    // before it lost a part, and was not opened since

@@ -65,6 +65,9 @@ constexpr Field kFields[] = {
     {"wipes", &Profile::wipes},
     {"early_wipe", &Profile::early_wipe},
     {"readmits", &Profile::readmits},
+    {"rollbacks", &Profile::rollbacks},
+    {"empty_disks", &Profile::empty_disks},
+    {"copies", &Profile::copies},
     {"bit_rot", &Profile::bit_rot},
     {"live_rot", &Profile::live_rot},
     {"client_deaths", &Profile::client_deaths},
@@ -336,7 +339,7 @@ void draw_message_sizes(Profile* p) {
 void draw_early_wipe(Profile* p) {
   Prng r(p->seed * 2857 + 3);
   p->early_wipe = p->wipes && p->nodes == 3 && r.chance(0.75);
-  p->readmits = p->wipes && r.chance(0.5);
+  p->readmits = p->wipes && (p->early_wipe || r.chance(0.5));
 }
 
 // Likewise. Beside it are two or four with the data, and disks are lost when the leader says that
@@ -573,6 +576,11 @@ void mix_features(Profile* p) {
   p->direct_reads = p->engines && r.chance(0.5);
   p->time_of_day = p->direct_reads && has_exact_clocks && !p->leases && r.chance(0.5);
   if (r.chance(0.2)) draw_priorities(p);
+  // The other faults of disks would make the losses overlap.
+  if (p->nodes == 1 || p->wipes || p->bit_rot) return;
+  p->copies = r.chance(0.2);
+  p->rollbacks = !p->churn && !p->services && r.chance(0.4);
+  p->empty_disks = !p->churn && !p->services && !p->rollbacks && r.chance(0.3);
 }
 
 }  // namespace

@@ -153,6 +153,10 @@ void Cluster::look_for_healed(SimNode& n) {
 void Cluster::check_line(SimNode& n, const std::string& line) {
   note("node " + to_string(n.id) + ": " + line);
   rot_line(n, line);
+  if (line.find("this node is out of service: ") != std::string::npos)
+    fail("node " + to_string(n.id) + " takes itself for a duplicate: " + line);
+  if (line.find("this node has lost entries") != std::string::npos && !n.put_back_in && !n.lost_to)
+    fail("node " + to_string(n.id) + " believes that its disk was put back");
   if (line.find("it was not finished when") != std::string::npos)
     hit("a torn write was cut at a start");
   if (line.find("the state of node") != std::string::npos ||

@@ -27,7 +27,7 @@ const SimNode* Cluster::promising_leader() const {
   // A later leader deposes an earlier one even if every node that knows of it is down.
   Term newest(leader_of_term_.empty() ? 0 : leader_of_term_.rbegin()->first);
   for (const auto& n : nodes_) {
-    if (n->wiped) return nullptr;
+    if (n->wiped || disks_.is_put_back(n->id)) return nullptr;
     if (!n->up) continue;
     const raft::NodeStatus s = n->node->raft_status();
     newest = std::max(newest, s.term);

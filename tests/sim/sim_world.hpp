@@ -15,9 +15,11 @@
 #include "raftcs.h"
 #include "sim/plugin_reference.hpp"
 #include "sim/session_model.hpp"
+#include "sim/sim_copies.hpp"
 #include "sim/sim_node.hpp"
 #include "sim/sim_priorities.hpp"
 #include "sim/sim_reads.hpp"
+#include "sim/sim_swapped_disks.hpp"
 #include "sim/sim_tables.hpp"
 #include "wire/client_messages.hpp"
 
@@ -158,6 +160,8 @@ class Cluster {
   friend class SimTables;
   friend class SimPriorities;
   friend class SimReads;
+  friend class SimCopies;
+  friend class SwappedDisks;
   friend class SimWatches;
   friend class SimFeed;
   friend class TablePressure;
@@ -648,6 +652,8 @@ class Cluster {
   SimTables tables_{*this};
   SimPriorities priorities_{*this};
   SimReads direct_reads_{*this};
+  SimCopies copies_{*this};
+  SwappedDisks disks_{*this};
 };
 
 }  // namespace raftcs::sim

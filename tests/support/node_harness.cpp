@@ -156,6 +156,19 @@ uint64_t NodeHarness::start_joiner(bool witness) {
   return id;
 }
 
+uint64_t NodeHarness::start_copy(uint64_t id) {
+  const uint64_t number = size() + 1;
+  auto m = std::make_unique<Machine>();
+  m->options = at(id).options;
+  m->options.client_advertise = client_address(number);
+  m->options.peer_advertise = peer_address(number);
+  m->disk.put_back(at(id).disk);
+  m->random = std::make_unique<SeededRandom>(number);
+  machines_.push_back(std::move(m));
+  start(number);
+  return number;
+}
+
 void NodeHarness::move_all(uint64_t n) {
   std::vector<server::ClusterMember> there;
   for (uint64_t id = 1; id <= size(); ++id)
@@ -180,8 +193,8 @@ void NodeHarness::hold_log(uint64_t id, bool on) { at(id).hold_log = on; }
 void NodeHarness::hold_apply(uint64_t id, bool on) { at(id).hold_apply = on; }
 
 uint64_t NodeHarness::listener(const std::string& peer_address) const {
-  for (const auto& m : machines_)
-    if (m->options.peer_advertise == peer_address) return m->options.id.value;
+  for (uint64_t number = 1; number <= size(); ++number)
+    if (machines_[number - 1]->options.peer_advertise == peer_address) return number;
   return 0;
 }
 

@@ -58,6 +58,9 @@ class NodeHarness {
   // At their next start all nodes are at other addresses, new ones for each `n`, and know those of
   // the others. Requires: all are killed.
   void move_all(uint64_t n);
+  // A further process runs on a copy of the node's disk, at other addresses. Returns the number by
+  // which the harness knows it.
+  uint64_t start_copy(uint64_t id);
   // One more node, with an empty log, that waits to be added.
   uint64_t start_joiner(bool witness = false);
   // The highest version in its file of the ledger's plugin, which is loaded when it starts.

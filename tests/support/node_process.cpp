@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/core/library_record.hpp"
+#include "storage/shared_mark.hpp"
 #include "storage/stale_feeds_mark.hpp"
 #include "sys/gated_file_system.hpp"
 
@@ -41,6 +42,8 @@ void NodeProcess::begin_node(raft::BootImage image, server::NodeEnvironment envi
   if (dir->healing() != nullptr) environment.healing = *dir->healing();
   if (const auto is_marked = storage::has_stale_feeds(disk, options.data_dir))
     environment.has_stale_feeds = *is_marked;
+  if (const auto is_shared = storage::is_shared(disk, options.data_dir))
+    environment.has_had_peers = *is_shared;
   if (const auto divergence = storage::read_divergence(disk, options.data_dir))
     environment.divergence = *divergence;
   if (auto known = server::read_known_libraries(disk, options.data_dir))

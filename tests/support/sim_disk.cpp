@@ -248,6 +248,12 @@ SimDisk::~SimDisk() { state_->disk = nullptr; }
 
 std::unique_ptr<SimDisk> SimDisk::clone() const {
   auto copy = std::make_unique<SimDisk>();
+  copy->put_back(*this);
+  return copy;
+}
+
+void SimDisk::put_back(const SimDisk& earlier) {
+  wipe();
   std::map<const Inode*, InodePtr> copies;
   const auto copy_of = [&](const InodePtr& inode) {
     if (!inode) return InodePtr();
@@ -255,15 +261,14 @@ std::unique_ptr<SimDisk> SimDisk::clone() const {
     if (!mine) mine = std::make_shared<Inode>(*inode);
     return mine;
   };
-  for (const auto& [path, inode] : current_) copy->current_[path] = copy_of(inode);
-  for (const auto& [entry, inode] : durable_) copy->durable_[entry] = copy_of(inode);
-  copy->changes_pending_ = changes_pending_;
-  for (DirectoryChange& change : copy->changes_pending_) change.inode = copy_of(change.inode);
-  for (const auto& [path, inode] : directories_) copy->directories_[path] = copy_of(inode);
-  copy->clock_ns_ = clock_ns_;
-  copy->capacity_bytes_ = capacity_bytes_;
-  copy->next_inode_ = next_inode_;
-  return copy;
+  for (const auto& [path, inode] : earlier.current_) current_[path] = copy_of(inode);
+  for (const auto& [entry, inode] : earlier.durable_) durable_[entry] = copy_of(inode);
+  changes_pending_ = earlier.changes_pending_;
+  for (DirectoryChange& change : changes_pending_) change.inode = copy_of(change.inode);
+  for (const auto& [path, inode] : earlier.directories_) directories_[path] = copy_of(inode);
+  clock_ns_ = earlier.clock_ns_;
+  capacity_bytes_ = earlier.capacity_bytes_;
+  next_inode_ = earlier.next_inode_;
 }
 
 std::vector<SimDisk::InodePtr> SimDisk::inodes() const {

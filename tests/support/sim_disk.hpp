@@ -64,6 +64,7 @@ class SimDisk final : public sys::FileSystem {
   SimDisk();
   ~SimDisk() override;
   std::unique_ptr<SimDisk> clone() const;  // contents and pending things; no handles, no faults
+  void put_back(const SimDisk& earlier);   // it then has what a clone of that disk would have
 
   // --- crash -----------------------------------------------------------------------
   size_t pending_count() const;

@@ -12,7 +12,7 @@ endfunction()
 if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   rcs_process_tests(reads queries_beside failover restart long_log refusals garbage overload rolling membership recovery
     healing lost_end scrubbing divergence plugins disk_space monitoring keys moves backup places
-    explain only_copy log relay help distance leader_lease closed)
+    explain only_copy disks log relay help distance leader_lease closed)
   if(NOT RAFTCS_SANITIZE)  # it tells how much memory a witness takes
     rcs_process_tests(witness)
   endif()

@@ -33,7 +33,7 @@ TALLY_ENVIRONMENT = {
 
 
 class LateMember(unittest.TestCase):
-    def start_two(self, *settings: str) -> support.Server:
+    def start_two(self, *settings: str, server: str = support.SERVER) -> support.Server:
         """Returns the third member."""
         self.enterContext(mock.patch.dict(os.environ, TALLY_ENVIRONMENT))
         self.cluster = support.Cluster(3, settings, plugins=('kv.so', 'sql.so'))
@@ -41,14 +41,18 @@ class LateMember(unittest.TestCase):
         program.write_text(TALLY, encoding='utf-8')
         program.chmod(0o755)
         late = self.cluster.servers.pop(3)
-        self.enterContext(self.cluster)
+        self.addCleanup(self.cluster.__exit__)
+        for each in self.cluster.servers.values():
+            each.arguments[len(support.WITH_US)] = server
+            each.start()
         return late
 
-    def restart_from_snapshots(self) -> None:
+    def upgrade_from_snapshots(self) -> None:
         for member, server in self.cluster.servers.items():
             taken = support.cli('-e', self.cluster.addresses[member], 'snapshot')
             self.assertEqual(taken.returncode, 0, taken.stderr)
             server.kill()
+            server.arguments[len(support.WITH_US)] = support.SERVER
             server.start()
 
     def expect_finished(self, decoupled: dict[str, bool]) -> None:
@@ -61,10 +65,13 @@ class LateMember(unittest.TestCase):
     def sessions(self) -> str:
         return self.cluster.must('-o', 'json', 'session', 'list')
 
-    def test_a_plugin_is_decoupled_although_the_leader_restarts(self) -> None:
-        late = self.start_two()
-        self.cluster.must('kv', 'put', 'key', 'early')
-        self.restart_from_snapshots()
+    def test_the_cluster_forms_when_it_arrives(self) -> None:
+        late = self.start_two(*FAST)
+        for server in self.cluster.servers.values():
+            server.says('waits for member 3')
+        explained = self.cluster.cli('explain').stdout
+        self.assertIn('members that lack data wait for others', explained)
+        self.assertIn('run on member 3: systemctl start raftcs-server', explained)
         with self.cluster.start_cli('invoke', 'tally', 'add', '2') as waiting:
             self.cluster.servers[3] = late.start()
             self.assertEqual(waiting.communicate(), ('2\n', ''))
@@ -72,26 +79,24 @@ class LateMember(unittest.TestCase):
         self.assertIn('already', self.cluster.cli('level', 'raise', '--dry-run').stderr)
         self.cluster.converged()
 
-    def test_no_plugin_is_made_inline_by_hand_meanwhile(self) -> None:
-        self.start_two(*FAST, 'server.auto_services=false')
-        create = ('service', 'create', 'tally', 'org.example.tally')
-        self.cluster.must('service', 'create', 'kv', 'org.raftcs.kv')
-        self.restart_from_snapshots()
-        refused = self.cluster.cli(*create)
-        self.assertEqual(refused.returncode, 1)
+    @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
+    def test_a_bootstrap_that_the_previous_release_left_pending_is_finished(self) -> None:
+        late = self.start_two(*FAST, server=f'{support.EARLIER_BUILD}/bin/raftcs-server')
+        self.cluster.must('kv', 'put', 'key', 'early')
+        self.assertIn('raftcs.bootstrap', self.sessions())
+        self.upgrade_from_snapshots()
+        refused = self.cluster.cli('service', 'create', 'own', 'org.example.tally')
         self.assertIn('member 3 is unreachable', refused.stderr)
-        self.cluster.must('member', 'remove', '3')
-        self.cluster.must(*create)
-        self.cluster.must('service', 'upgrade', 'kv')
-        self.expect_finished({'kv': False, 'tally': True})
+        self.cluster.servers[3] = late.start()
+        self.assertEqual(self.cluster.must('invoke', 'tally', 'add', '2'), '2\n')
+        self.expect_finished({'kv': False, 'sql': True, 'tally': True})
+        self.assertEqual(self.cluster.must('kv', 'get', 'key'), 'early\n')
+        self.cluster.converged()
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_the_late_member_runs_the_previous_release(self) -> None:
         late = self.start_two(*FAST, 'server.auto_services=kv,tally')
-        self.cluster.must('kv', 'put', 'key', 'early')
-        self.restart_from_snapshots()
-        earlier = os.path.join(support.EARLIER_BUILD, 'bin', 'raftcs-server')
-        late.arguments[late.arguments.index(support.SERVER)] = earlier
+        late.arguments[len(support.WITH_US)] = f'{support.EARLIER_BUILD}/bin/raftcs-server'
         self.cluster.servers[3] = late.start()
         self.assertEqual(self.cluster.must('invoke', 'tally', 'add', '2'), '2\n')
         self.expect_finished({'kv': False, 'tally': True})

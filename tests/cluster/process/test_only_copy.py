@@ -10,10 +10,14 @@ from rig import support
 LINES = ''.join(f'key-{i}\t{i}\n' for i in range(100))
 
 
+@unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
 class OnlyCopy(unittest.TestCase):
     def found_twice(self, cluster, leader):
         """Members 2 and 3 bootstrap an empty cluster while member 1, which has the data, is
-        down."""
+        down. Only members of 0.10 do that."""
+        earlier = os.path.join(support.EARLIER_BUILD, 'bin', 'raftcs-server')
+        for server in cluster.servers.values():
+            server.arguments[len(support.WITH_US)] = earlier
         for node in (1, 2):
             cluster.servers[node].launch()
         for node in (1, 2):
@@ -30,6 +34,7 @@ class OnlyCopy(unittest.TestCase):
         for node in (2, 3):
             cluster.servers[node].wait_ready()
         self.assertEqual(cluster.leader(), leader)
+        cluster.servers[1].arguments[len(support.WITH_US)] = support.SERVER
 
     def at(self, cluster, node, *arguments):
         return support.cli('-e', cluster.addresses[node], *arguments, timeout_ms=5000)

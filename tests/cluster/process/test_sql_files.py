@@ -281,20 +281,5 @@ class WhileOthersWrite(unittest.TestCase):
             self.assertGreater(moved[0], done)
 
 
-class LateMember(unittest.TestCase):
-    def test_the_bootstrap_is_completed_when_it_arrives(self) -> None:
-        cluster = support.Cluster(3, plugins=('kv.so', 'sql.so'))
-        late = cluster.servers.pop(3)
-        with cluster:
-            cluster.must('kv', 'put', 'key', 'early')
-            self.assertNotIn('sql', cluster.must('service', 'list'))
-            cluster.servers[3] = late.start()
-            support.wait_until(lambda: 'sql' in cluster.must('service', 'list'), 'the SQL service')
-            cluster.must('sql', 'create table t(a)')
-            cluster.must('lock', 'name', '--', 'true')
-            self.assertEqual(cluster.must('kv', 'get', 'key'), 'early\n')
-            cluster.converged()
-
-
 if __name__ == '__main__':
     unittest.main(verbosity=2)

@@ -156,7 +156,7 @@ class Operation(unittest.TestCase):
     def test_a_new_cluster_waits_for_a_late_member_and_its_witness_needs_no_code(self):
         with notes_cluster(2) as cluster:
             cluster.found((1, 2, 3), witness=3, late=3)
-            cluster.servers[cluster.leader()].says('waits for all initial members')
+            cluster.servers[1].says('waits for member 3')
             cluster.servers[3].start()
             notes = cluster.connect().service('notes')
             notes.add('a row that no witness holds')

@@ -231,8 +231,9 @@ class Size(unittest.TestCase):
     def test_a_new_cluster_with_a_late_member_enforces_it(self):
         with QuotaCluster(3, names=()) as cluster:
             cluster.found((1, 2, 3), late=3)
-            cluster.must('kv', 'put', 'a', 'b')
+            cluster.servers[1].says('waits for member 3')
             cluster.servers[3].start()
+            cluster.must('kv', 'put', 'a', 'b')
             support.wait_until(lambda: cluster.quota()['enforced'], 'the end of the bootstrap')
 
     def test_an_upgraded_cluster_only_warns(self):

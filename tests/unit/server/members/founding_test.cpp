@@ -1,4 +1,6 @@
 // Bootstrap: what the loss of a disk during a cluster's first moments may and may not cost.
+#include <array>
+
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -6,19 +8,19 @@ namespace {
 
 class FoundingTest : public MembershipTest {
  protected:
-  // The node must be killed. Writes a log as 6d39920 did at bootstrap, without any incarnations.
-  void write_log_without_disks(uint64_t id) {
+  // The node must be killed. By default, writes a log as 6d39920 did at bootstrap, without any
+  // incarnations.
+  void write_first_entry(uint64_t id, raft::Entry entry = {}) {
     c().wipe(id);
     SeededRandom random(100 + id);
     auto dir = server::open_data_dir(c().disk(id), c().options(id), random, nullptr);
     ASSERT_TRUE(dir) << dir.status().text();
     ASSERT_TRUE(server::boot_image(**dir, c().options(id)));
-    raft::Entry noop;
-    noop.index = Index(2);
-    noop.term = Term(2);
+    entry.index = Index(2);
+    entry.term = Term(2);
     storage::WriteBatch batch;
     batch.hard_state = {Term(2), NodeId()};
-    batch.append = {noop};
+    batch.append = {entry};
     ASSERT_TRUE((*dir)->write(batch).is_ok());
   }
   uint64_t elected() {
@@ -44,10 +46,13 @@ TEST_P(FirstMoments, MB_08_CommittedEntriesSurviveAnyRestartOrder) {
   ASSERT_TRUE(c().run_until([&] { return elected() != 0; }, 10 * kNsPerSecond));
   const uint64_t a = elected(), early = a % 3 + 1, lost = early % 3 + 1;
   ASSERT_TRUE(c().run_until(
-      [&] { return c().node(early).raft().last_index() >= Index(GetParam()); }, kNsPerSecond));
-  c().kill(early);
+      [&] { return c().node(early).raft_status().durable >= Index(GetParam()); }, kNsPerSecond));
+  // It still reports its versions, for which the first service waits.
+  c().hold_log(early);
   ASSERT_EQ(leader(), a);
-  c().run(4 * kNsPerSecond);  // the first service waits for all members' plugin versions
+  c().run(kNsPerSecond);
+  c().kill(early);
+  c().hold_log(early, false);
   TestClient client(c(), a);
   ASSERT_TRUE(client.create(1, 1));
   for (uint64_t id = 1; id <= 100; ++id) client.command(1, id);
@@ -66,12 +71,6 @@ TEST_P(FirstMoments, MB_08_CommittedEntriesSurviveAnyRestartOrder) {
   ASSERT_GE(c().node(a).raft().last_index(), last);
   ASSERT_NE(c().node(a).raft().entry(last), nullptr);
   EXPECT_EQ(c().node(a).raft().entry(last)->term, term) << "its log was cut";
-  if (GetParam() == 1) {
-    // The two had only the first configuration, so they bootstrapped an empty cluster.
-    EXPECT_NE(health(a).find("contradicts what is committed here"), std::string::npos) << health(a);
-    EXPECT_FALSE(c().node(a).serving());
-    return;
-  }
   const uint64_t lead = leader();
   EXPECT_NE(lead, lost);
   EXPECT_EQ(c().ledger(lead).ops.size(), 100u);
@@ -83,7 +82,7 @@ TEST_P(FirstMoments, MB_08_CommittedEntriesSurviveAnyRestartOrder) {
 
 INSTANTIATE_TEST_SUITE_P(Entries, FirstMoments, testing::Values(1, 2, 3));
 
-// Two of three members bootstrap an empty cluster while the one with the data is down. Terms
+// All disks are put back to before the bootstrap, and then member 1 gets its later one again. Terms
 // restart, so entries of both histories may agree in index and term. The parameter is the number of
 // further elections in the second cluster before they meet; it then has more entries than the
 // first.
@@ -109,19 +108,23 @@ class FoundedTwice : public FoundingTest, public testing::WithParamInterface<int
 
 TEST_P(FoundedTwice, CM_04_TheOnlyMemberWithTheDataKeepsItAndReportsTheConflict) {
   found(3);
-  c().kill(3);
-  c().wipe(3);
+  const std::array first{c().disk(1).clone(), c().disk(2).clone(), c().disk(3).clone()};
   ASSERT_NE(leader(), 0u);
-  c().run(4 * kNsPerSecond);  // the first service waits for all members' plugin versions
+  c().run(kNsPerSecond);
   work(1, 50);
   c().run(kNsPerSecond);
   const Index last = c().node(1).raft().last_index();
   const raft::Entry before = *c().node(1).raft().entry(last);
+  for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
+  const auto later = c().disk(1).clone();
+  for (uint64_t id = 1; id <= 3; ++id) {
+    c().disk(id).put_back(*first[id - 1]);
+    c().start(id);
+  }
+  ASSERT_NE(leader(), 0u);
+  c().run(kNsPerSecond);
   c().kill(1);
-  c().kill(2);
-  c().wipe(2);
-  c().start(2);
-  c().start(3);
+  c().disk(1).put_back(*later);
   ASSERT_NE(leader(), 0u);
   for (int i = 0; i < GetParam(); ++i) {
     c().run(4 * kNsPerSecond);
@@ -133,6 +136,7 @@ TEST_P(FoundedTwice, CM_04_TheOnlyMemberWithTheDataKeepsItAndReportsTheConflict)
     ASSERT_NE(leader(), 0u);
   }
   c().start(1);
+  work(3, 1);
   c().run(5 * kNsPerSecond);
   EXPECT_NE(health(1).find("that the others never had"), std::string::npos) << health(1);
   EXPECT_NE(health(1).find("force-new-cluster"), std::string::npos) << health(1);
@@ -141,7 +145,6 @@ TEST_P(FoundedTwice, CM_04_TheOnlyMemberWithTheDataKeepsItAndReportsTheConflict)
   EXPECT_EQ(*c().node(1).raft().entry(last), before);
   EXPECT_TRUE(status(leader())["divergence"]["wrong"].empty());
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_FALSE(says(id, "reseed")) << id;
-  EXPECT_TRUE(says(2, "without having reached member 1"));
   const server::AdminResult reseed = c().admin(1, "reseed", json{{"id", 1}}.dump());
   EXPECT_NE(reseed.status.text().find("force-new-cluster"), std::string::npos)
       << reseed.status.text();
@@ -149,17 +152,19 @@ TEST_P(FoundedTwice, CM_04_TheOnlyMemberWithTheDataKeepsItAndReportsTheConflict)
 
 INSTANTIATE_TEST_SUITE_P(Elections, FoundedTwice, testing::Values(0, 1, 2));
 
-// Member 3 started after the first election, and the others went down before recording its disk.
+// Release 0.10 has formed the cluster without member 3, and went down before recording its disk.
 TEST_F(FoundingTest, AMemberWithAnUnrecordedDiskReportsWhyItDoesNotVote) {
   found(3);
-  c().kill(3);
-  ASSERT_NE(leader(), 0u);
+  raft::Membership without_third = c().node(1).raft().membership();
+  for (uint64_t id = 1; id <= 2; ++id)
+    ASSERT_TRUE(Uuid::parse(status(id)["incarnation"].get<std::string>(),
+                            &without_third.members[id - 1].incarnation));
+  for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
+  raft::Entry entry;
+  entry.type = raft::EntryType::config;
+  entry.payload = raft::encode_membership(without_third);
+  write_first_entry(3, entry);
   c().start(3);
-  ASSERT_TRUE(
-      c().run_until([&] { return c().node(3).raft().last_index() > Index(1); }, kNsPerSecond));
-  ASSERT_FALSE(c().node(3).raft().disk_is_named()) << "too late to see anything";
-  c().kill(1);
-  c().kill(2);
   c().run(12 * kNsPerSecond);
   EXPECT_NE(health(3).find("no configuration names its disk"), std::string::npos) << health(3);
 }
@@ -183,12 +188,23 @@ TEST_F(FoundingTest, ABootstrapContinuesAfterACrash) {
   EXPECT_TRUE(c().run_until([&] { return anybody_serves(); }, 10 * kNsPerSecond));
 }
 
+TEST_F(FoundingTest, RC_10_AFounderStopsWaitingForAllOnceAMemberVouchesForIt) {
+  found(3);
+  ASSERT_TRUE(c().run_until([&] { return elected() != 0; }, 10 * kNsPerSecond));
+  const uint64_t first = elected(), second = first % 3 + 1;
+  ASSERT_EQ(c().node(second).raft().last_index(), Index(1));
+  for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
+  c().start(first);
+  c().start(second);
+  EXPECT_TRUE(c().run_until([&] { return anybody_serves(); }, 10 * kNsPerSecond));
+}
+
 // Logs of 6d39920 may hold more than the first configuration, but record no incarnations.
 TEST_F(FoundingTest, MB_08_AnEmptyMemberDoesNotVoteForALogUntilItsDiskIsRecorded) {
   found(3);
   for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
-  write_log_without_disks(1);
-  write_log_without_disks(3);
+  write_first_entry(1);
+  write_first_entry(3);
   c().wipe(2);
   c().start(2);
   c().start(3);

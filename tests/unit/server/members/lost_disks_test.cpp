@@ -86,13 +86,12 @@ TEST_F(MembershipTest, MB_08_ARejectionOfItsFormerDiskEndsWhenAMemberCatchesUp) 
 }
 
 // The first frames of the member with the data arrive long before its refusal of the new disks.
-TEST_F(MembershipTest, WipedMembersThatNeedAllWaitForTheAnswerOfTheThird) {
+TEST_F(MembershipTest, RC_10_WipedMembersWaitForTheAnswerOfTheThird) {
   found(3);
   bind();
   for (const uint64_t id : {1, 2, 3}) c().kill(id);
   for (const uint64_t id : {1, 2}) {
     c().wipe(id);
-    c().options(id).bootstrap_needs_all = true;
     c().start(id);
   }
   c().run(10 * kNsPerSecond);
@@ -255,21 +254,20 @@ TEST_F(MembershipTest, MB_08_TwoOfThreeWithoutTheirDisksFoundNoOtherCluster) {
   }
 }
 
-// With nobody there who knows better a cluster is founded, though one member is missing.
-TEST_F(MembershipTest, AFounderWaitsOnlySoLongForOneThatIsMissing) {
-  cluster_.emplace(3, [](server::Options&) {});
+TEST_F(MembershipTest, RC_10_AClusterFormsOnlyWhenAllInitialMembersRun) {
+  found(3);
   c().kill(3);
-  for (uint64_t id = 1; id <= 2; ++id) c().kill(id), c().wipe(id);
-  c().wipe(3);
-  for (uint64_t id = 1; id <= 2; ++id) c().start(id);
-  EXPECT_TRUE(c().run_until([&] { return c().node(1).serving() || c().node(2).serving(); },
-                            6 * kNsPerSecond));
+  EXPECT_FALSE(c().run_until([&] { return c().node(1).serving() || c().node(2).serving(); },
+                             20 * kNsPerSecond));
+  c().start(3);
+  EXPECT_NE(leader(), 0u);
 }
 
 // Simulator seed 423139: a node whose disk has failed is silent (S21), also while it asks as a
 // founder.
 TEST_F(MembershipTest, AFounderWhoseDiskFailedAsksNobody) {
   found(3);
+  c().run(300 * kMs);  // all have greeted each other
   c().isolate(1);
   ASSERT_TRUE(c().run_until([&] { return c().node(2).serving() || c().node(3).serving(); },
                             10 * kNsPerSecond));

@@ -33,10 +33,8 @@ class Later : public Nothing {
 };
 class Newest : public Nothing {
  public:
-  static constexpr raftcs_sm::Type kType{.id = "org.test.newest",
-                                         .flags = RAFTCS_SM_BEGIN_HIGHEST,
-                                         .apply_version_min = 2,
-                                         .apply_version_max = 3};
+  static constexpr raftcs_sm::Type kType{
+      .id = "org.test.newest", .apply_version_min = 3, .apply_version_max = 3};
 };
 class Broken : public Nothing {
  public:
@@ -74,7 +72,7 @@ class ServicesTest : public testing::Test {
 
 TEST_F(ServicesTest, ANewClusterGetsThoseThatCanBeMade) {
   EXPECT_EQ(services(), json({"later", "ledger", "newest"}));
-  EXPECT_EQ(version("later"), "2") << "the lowest, without RAFTCS_SM_BEGIN_HIGHEST";
+  EXPECT_EQ(version("later"), "3");
   size_t told = 0;
   for (const std::string& line : c_.lines(leader_))
     told += line.find("'broken' (org.test.broken) failed in create") != std::string::npos ? 1 : 0;
@@ -281,15 +279,83 @@ TEST_F(ServicesTest, AMemberAloneAfterItsRestartDoesNotDenyThem) {
   EXPECT_EQ(ask("nobody"), RAFTCS_ERR_NOT_FOUND);
 }
 
-TEST_F(ServicesTest, OneIsMadeInAVersionThatItsTypeHas) {
+TEST_F(ServicesTest, RC_12_OneGetsTheHighestVersionOrIsRefused) {
   const auto made = create("more", "org.test.later");
   ASSERT_TRUE(made.status.is_ok()) << made.status.text();
-  EXPECT_EQ(version("more"), "2");
-  EXPECT_EQ(version("newest"), "3");
-  c_.isolate(leader_ % 3 + 1);
+  EXPECT_EQ(version("more"), "3");
+  const uint64_t away = leader_ % 3 + 1;
+  c_.isolate(away);
   c_.run(kNsPerSecond);
-  ASSERT_TRUE(create("other", "org.test.newest").status.is_ok());
-  EXPECT_EQ(version("other"), "2") << "who is away may have an older file";
+  const Status refused = create("other", "org.test.later").status;
+  EXPECT_EQ(refused.code(), RAFTCS_ERR_BAD_STATE);
+  EXPECT_TRUE(refused.text().contains("member " + std::to_string(away) + " is unreachable"));
+  EXPECT_TRUE(refused.text().contains("member remove")) << refused.text();
+  ASSERT_TRUE(create("single", "org.test.newest").status.is_ok()) << "it has only one version";
+  c_.isolate(away, false);
+  c_.run(kNsPerSecond);
+  ASSERT_TRUE(create("other", "org.test.later").status.is_ok());
+  EXPECT_EQ(version("other"), "3");
+}
+
+// Its apply thread reports the versions, after it has loaded the file.
+TEST_F(ServicesTest, ALeaderThatLoadsThePluginSlowlyStillChoosesTheHighestVersion) {
+  ASSERT_EQ(services().size(), 3u);
+  c_.hold_apply(leader_);
+  c_.node(leader_).admin(500, "service_create", R"({"name":"slow","type":"org.test.later"})",
+                         c_.now());
+  c_.run(4'500 * kMs);
+  c_.hold_apply(leader_, false);
+  c_.run(kNsPerSecond);
+  EXPECT_EQ(version("slow"), "3");
+}
+
+class SilentInitialMember : public testing::Test {
+ protected:
+  void start(const NodeHarness::Adjust& adjust = nullptr) {
+    c_.emplace(3, adjust, NodeHarness::Types{raftcs_sm::type_of<Later>()});
+    ASSERT_TRUE(c_->run_until([&] { return (leader_ = elected()) != 0; }, 10 * kNsPerSecond));
+    silent_ = leader_ % 3 + 1;
+    c_->kill(silent_);
+    c_->run(10 * kNsPerSecond);
+  }
+  uint64_t elected() {
+    for (uint64_t id = 1; id <= 3; ++id)
+      if (c_->node(id).raft().role() == raft::Role::leader) return id;
+    return 0;
+  }
+  json status() { return json::parse(c_->admin(leader_, "status").json); }
+  std::string silence() const { return "member " + std::to_string(silent_) + " is unreachable"; }
+  void expect_all_features() {
+    c_->run(4 * kNsPerSecond);
+    EXPECT_EQ(status()["health"], "ok");
+    EXPECT_EQ(status()["level"], rsm::kLevelMax);
+    EXPECT_EQ(status()["services"][0]["version"], 3) << status()["services"];
+  }
+  std::optional<NodeHarness> c_;
+  uint64_t leader_ = 0, silent_ = 0;
+};
+
+TEST_F(SilentInitialMember, RC_12_DelaysAllServicesUntilItStarts) {
+  start();
+  EXPECT_EQ(status()["services"], json::array());
+  EXPECT_TRUE(status()["health"].get<std::string>().contains(silence())) << status()["health"];
+  c_->start(silent_);
+  expect_all_features();
+}
+
+TEST_F(SilentInitialMember, DelaysAllServicesUntilItIsRemoved) {
+  start();
+  const json changes{{"changes", {{{"do", "remove"}, {"id", silent_}}}}, {"wait", true}};
+  const Status removed = c_->admin(leader_, "member_change", changes.dump()).status;
+  ASSERT_TRUE(removed.is_ok()) << removed.text();
+  expect_all_features();
+}
+
+TEST_F(SilentInitialMember, IsNamedToWhoeverCreatesAService) {
+  start([](server::Options& o) { o.auto_services = false; });
+  const json create{{"name", "own"}, {"type", sim::kLedgerType}};
+  const Status refused = c_->admin(leader_, "service_create", create.dump()).status;
+  EXPECT_TRUE(refused.text().contains(silence())) << refused.text();
 }
 
 TEST_F(ServicesTest, AMemberMayTakeSecondsToLoadTheNewPlugin) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <vector>
 
 #include "base/mutant.hpp"
@@ -12,7 +13,7 @@
 namespace raftcs::store {
 namespace {
 
-constexpr size_t kFeedRowBytes = 32;
+constexpr size_t kFeedRowBytes = 32, kEndedFeedIdBytes = 16;
 constexpr size_t kFeedPartKeyBytes = kSpaceBytes + 8 + 4;
 constexpr size_t kChangeHeadBytes = 1 + 2 + 4;
 // Such a part stays inside a page. Only a larger change makes a larger part, which it has alone.
@@ -115,6 +116,32 @@ std::string Feed::encode() const {
 Feed Feed::restarted(uint64_t number, uint64_t entropy) const {
   const uint64_t next_id = scramble(scramble(scramble(id + 1) + number) + entropy);
   return {.id = next_id, .keep_bytes = keep_bytes, .start = number, .floor = number};
+}
+
+// A restarted feed has its floor after every earlier end, so it inherits no id.
+std::vector<EndedFeedId> ended_feed_ids(const Tree& tree, const Feed& feed) {
+  std::vector<EndedFeedId> ids;
+  for (std::string_view row = tree.get(kEndedFeedIdsKey).value_or("");
+       row.size() >= kEndedFeedIdBytes; row.remove_prefix(kEndedFeedIdBytes))
+    if (const uint64_t end = number_in(row.substr(8, 8)); end >= feed.floor)
+      ids.push_back({.id = number_in(row.substr(0, 8)), .end = end});
+  return ids;
+}
+
+Bytes renew_feed_id(const Version& version, uint64_t entropy) {
+  Feed feed = Feed::of(version.tree()).value_or(Feed());
+  std::vector<EndedFeedId> ids = ended_feed_ids(version.tree(), feed);
+  ids.push_back({.id = feed.id, .end = version.head});
+  std::string row;
+  for (const EndedFeedId& each : std::span(ids).last(std::min(ids.size(), kEndedFeedIdsMax))) {
+    append_number(&row, each.id);
+    append_number(&row, each.end);
+  }
+  feed.id = feed.restarted(version.head + 1, entropy).id;
+  ByteWriter writes;
+  append_write(&writes, kEndedFeedIdsKey, row);
+  append_write(&writes, kFeedKey, feed.encode());
+  return writes.take_bytes();
 }
 
 std::string FeedPart::key() const {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "table_store/store.hpp"
 
@@ -16,6 +17,9 @@ namespace raftcs::store {
 // The lowest key of its space. The parts of the recorded transactions follow it.
 constexpr std::string_view kFeedKey("\0\x09", 2);
 constexpr uint64_t kFeedKeepBytesMin = 4 << 10, kFeedKeepBytesMax = uint64_t{64} << 30;
+// It is outside the feed's space, so that ids take no room from changes.
+constexpr std::string_view kEndedFeedIdsKey("\0\0feed_ids", 10);
+constexpr size_t kEndedFeedIdsMax = 10'000;
 
 struct Feed {
   uint64_t id = 0;
@@ -28,6 +32,17 @@ struct Feed {
   // An empty feed of the same size, which has the changes after transaction `number`.
   Feed restarted(uint64_t number, uint64_t entropy) const;
 };
+
+// A disk that was put back repeats the numbers of transactions. So each leadership continues the
+// feed under a random id, and an earlier id names only the transactions up to its end.
+struct EndedFeedId {
+  uint64_t id = 0;
+  uint64_t end = 0;  // its last transaction
+};
+// Oldest first, without those that ended before the floor.
+std::vector<EndedFeedId> ended_feed_ids(const Tree& tree, const Feed& feed);
+// The writes of the next transaction, which ends the present id. Requires: the feed is on.
+Bytes renew_feed_id(const Version& version, uint64_t entropy);
 
 enum class ChangeKind : uint8_t { insert = 1, update = 2, erase = 3 };  // stored: do not renumber
 

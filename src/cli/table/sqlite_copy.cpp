@@ -164,8 +164,9 @@ class CopyFollower {
                     "changes. The file has an earlier state. Set a larger size than " +
                         byte_size_text(feed.at("keep_bytes").get<uint64_t>()) +
                         " with: raftcs table feed " + service_ + " --keep SIZE");
+    // A feed also changes its id with its leader.
     copy_again(is_same_feed ? "the change feed has dropped changes that the file lacks"
-                            : "the service has a new change feed");
+                            : "the service has a new change feed, or lacks the file's position");
   }
 
   const std::string& service_;

@@ -1,8 +1,11 @@
-// feed_renewal.hpp: gives each change feed a new id after the node has lost transactions.
+// feed_renewal.hpp: restarts each change feed with a new id after a known loss of transactions.
 //
 // Readers may have seen the lost transactions, whose numbers the log will use again. The directory
 // is marked before the loss is accepted (storage/stale_feeds_mark.hpp), and the marker stays until
 // every new id is applied. So a crash at any point only repeats the renewal.
+//
+// The id that each leadership gives a feed does not replace this. That keeps earlier ids valid, but
+// two index jumps can derive the same id for different rows.
 //
 // Invariants: a new id is the first transaction of its service after such a start, and no tool
 // reads the service before it. The node is then the only member, and adds others only while it

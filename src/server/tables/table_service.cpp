@@ -486,6 +486,7 @@ void TableService::step_commands(std::span<const std::string> deployed_digests, 
        .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt,
        .commit_ns = sessions_.proposals.expected_commit_ns(),
        .is_feed_stale = is_feed_stale,
+       .random = node_.environment.random,
        .proposed_bytes_max = proposed_bytes_max});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());

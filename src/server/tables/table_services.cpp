@@ -361,7 +361,8 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         .clocks = service->clocks(),
         .sessions = open_sessions,
         .type = service->type(),
-        .keys = {.service = item.service, .of_cluster = idempotency_keys}};
+        .keys = {.service = item.service, .of_cluster = idempotency_keys},
+        .level = node_.cluster_level};
     tables::ToolReader& reader = readers_.at(item.service);
     const tables::CallResult result =
         reader.answer(item.payload.view(), item.session, node_.now, cluster);

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <charconv>
+#include <span>
 
 #include "rsm/hash.hpp"
+#include "rsm/ops.hpp"
 #include "table_store/feed.hpp"
 #include "tables/rows/row_access.hpp"
 #include "tables/schema/stored_schema.hpp"
@@ -46,26 +48,46 @@ Result<FeedPosition> parse_feed_position(std::string_view text) {
               "such as 5f0a8d2c4b719e33:5120"};
 }
 
-Status check_feed_position(const FeedPosition& from, const std::optional<store::Feed>& feed,
-                           uint64_t head) {
-  const auto gone = [&from](const char* why) {
-    return Status(RAFTCS_ERR_EVICTED, "position " + from.text() + " is gone: " + why);
-  };
-  if (!feed) return gone("the change feed is off. Enable it, and read the tables again");
-  if (from.id != feed->id)
-    return gone(
-        "the service has another change feed now, as after a restore, a service import or a drop. "
-        "Read the tables again");
-  if (from.number < feed->floor)
-    return gone(
-        "the change feed has dropped the changes after it. Read the tables again, and consider a "
-        "larger 'raftcs table feed --keep'");
-  if (from.number > head)
-    return {RAFTCS_ERR_INVALID_ARGUMENT,
-            "position " + from.text() + " is after the last transaction, " + std::to_string(head) +
-                ". Check the position. A program must read with a linearizable query. If an "
-                "earlier data directory was put back, turn the feed off and enable it again"};
-  return Status::ok();
+Status position_is_gone(const FeedPosition& from, const char* why) {
+  return {RAFTCS_ERR_EVICTED, "position " + from.text() + " is gone: " + why};
+}
+
+// `ids` ends with the present id. A reader with a `part` has seen some of the next transaction.
+Status check_feed_position(const FeedPosition& from, uint64_t part, const store::Feed& feed,
+                           std::span<const store::EndedFeedId> ids, uint32_t cluster_level) {
+  const auto known = std::ranges::find(ids, from.id, &store::EndedFeedId::id);
+  // The feed forgets an id together with its changes.
+  if (from.number < feed.floor && (known != ids.end() || from.number >= feed.start))
+    return position_is_gone(from,
+                            "the change feed has dropped the changes after it. Read the tables "
+                            "again, and consider a larger 'raftcs table feed --keep'");
+  if (known == ids.end())
+    return position_is_gone(from,
+                            "the service has another change feed now, as after a restore, a "
+                            "service import, a drop, or a data directory that was put back. Read "
+                            "the tables again");
+  if (from.number < known->end || (from.number == known->end && part == 0)) return Status::ok();
+  if (cluster_level >= rsm::kLevelFeedHistory)
+    return position_is_gone(from,
+                            "the service lacks that transaction, as after an earlier data "
+                            "directory was put back. Read the tables again. A program must read "
+                            "with a linearizable query");
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          "position " + from.text() + " is after the last transaction, " +
+              std::to_string(known->end) +
+              ". Check the position. A program must read with a linearizable query. If an "
+              "earlier data directory was put back, turn the feed off and enable it again"};
+}
+
+// The id under which the first change from `key` on was made. Without a change, the present id.
+store::EndedFeedId id_of_next_change(const store::Tree& tree, const std::string& key,
+                                     std::span<const store::EndedFeedId> ids) {
+  const std::optional<store::Row> row = tree.first_from(key);
+  const std::optional<store::FeedPart> part =
+      row ? store::FeedPart::of_key(row->key) : std::nullopt;
+  if (!part) return ids.back();
+  return *std::ranges::lower_bound(ids.begin(), ids.end() - 1, part->number, {},
+                                   &store::EndedFeedId::end);
 }
 
 class FeedPage {
@@ -174,6 +196,8 @@ CallResult run_feed_command(const store::Version& applied, std::string_view tool
   ByteWriter writes;
   const std::string row = feed ? feed->encode() : "";
   store::append_write(&writes, store::kFeedKey, feed ? Overlay::Value(row) : std::nullopt);
+  if (!feed && applied.tree().get(store::kEndedFeedIdsKey))
+    store::append_write(&writes, store::kEndedFeedIdsKey, std::nullopt);
   std::string reply;
   Out out(&reply);
   write_feed_description(feed, number, applied.spaces.data_bytes_of(store::Space::feed), &out);
@@ -206,7 +230,9 @@ bool displaces_data(const store::Tree& applied, const Bytes& writes) {
   return has_moved_name(*before, *after);
 }
 
-Status read_changes(const store::Version& applied, In* in, Out* out) {
+// Readers join the id of a reply to the numbers of its changes. So a page has the changes of one
+// id, and a transaction has the same position whenever it is read.
+Status read_changes(const store::Version& applied, uint32_t cluster_level, In* in, Out* out) {
   const auto optional_text = [in] {
     return (*in)->take_nil() ? std::nullopt : std::optional(in->text());
   };
@@ -223,7 +249,11 @@ Status read_changes(const store::Version& applied, In* in, Out* out) {
             "64MiB'"};
   RCS_ASSIGN(from, given ? parse_feed_position(*given)
                          : Result<FeedPosition>(FeedPosition{feed->id, applied.head}));
-  RCS_TRY(check_feed_position(from, feed, applied.head));
+  if (!feed)
+    return position_is_gone(from, "the change feed is off. Enable it, and read the tables again");
+  std::vector<store::EndedFeedId> ids = store::ended_feed_ids(tree, *feed);
+  ids.push_back({.id = feed->id, .end = applied.head});
+  RCS_TRY(check_feed_position(from, first_part, *feed, ids, cluster_level));
   const std::string first_key =
       store::FeedPart{from.number + 1, first_part / kChangesPerPartMax}.key();
   if (first_part != 0 && !tree.get(first_key))
@@ -232,18 +262,19 @@ Status read_changes(const store::Version& applied, In* in, Out* out) {
   RCS_ASSIGN(tables, stored_tables(tree));
   RCS_ASSIGN(only, table_name ? find_table(tables, *table_name) : Result<const Table*>(nullptr));
 
+  const store::EndedFeedId range = id_of_next_change(tree, first_key, ids);
   FeedPage page(tables, only);
   Status status;
   tree.for_each_from(first_key, [&](const store::Row& row) {
     const std::optional<store::FeedPart> part = store::FeedPart::of_key(row.key);
-    if (!part) return false;
+    if (!part || part->number > range.end) return false;
     status = page.add(*part, row.value, row.key == first_key ? first_part % kChangesPerPartMax : 0);
     return status.is_ok() && !page.next();
   });
   RCS_TRY(status);
-  const store::FeedPart next = page.next().value_or(store::FeedPart{applied.head + 1, 0});
+  const store::FeedPart next = page.next().value_or(store::FeedPart{range.end + 1, 0});
   page.write_to(&out->map(5).text("changes"));
-  out->text("position").text(FeedPosition{from.id, next.number - 1}.text());
+  out->text("position").text(FeedPosition{range.id, next.number - 1}.text());
   out->text("part").natural(next.part).text("more").boolean(next.number <= applied.head);
   out->text("schema").natural(schema_digest(tree));
   return Status::ok();

@@ -18,7 +18,7 @@ void restart_feed(const store::Version& applied, uint64_t entropy, Bytes* writes
 bool displaces_data(const store::Tree& applied, const Bytes& writes);
 
 // The query `changes, position, part, table`.
-Status read_changes(const store::Version& applied, In* in, Out* out);
+Status read_changes(const store::Version& applied, uint32_t cluster_level, In* in, Out* out);
 void describe_feed(const store::Version& applied, Out* out);  // nil if it is off
 // Differs if the names or types of the stored tables do.
 uint64_t schema_digest(const store::Tree& applied);

@@ -142,7 +142,7 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
   else if (verb == "get")
     status = read_row(tree, &in, &reply);
   else if (verb == "changes")
-    status = read_changes(*applied_, &in, &out);
+    status = read_changes(*applied_, cluster.level, &in, &out);
   else if (verb == "timers")
     status = list_timers(tree, cluster.clocks, &in, &out);
   else

@@ -31,6 +31,7 @@ class ToolReader {
     std::function<SessionKeys()> sessions;
     std::string type;  // of the service
     IdempotencyKeys keys;
+    uint32_t level;  // the cluster's feature level
   };
 
   void set_tables(Pinned applied) { applied_ = std::move(applied); }

@@ -53,6 +53,10 @@ bool may_add_table_rows(const Bytes& writes) {
   return added > 0;
 }
 
+std::optional<uint64_t> feed_id_in(const store::Tree& tree) {
+  return store::Feed::of(tree).transform([](const store::Feed& feed) { return feed.id; });
+}
+
 }  // namespace
 
 Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
@@ -63,6 +67,7 @@ Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
       meter_(meter),
       tables_(std::move(tables)),
       aliases_(store::SessionAliases::of(tables_->tree())),
+      inherited_feed_id_(feed_id_in(tables_->tree())),
       tasks_(tables_),
       quota_(ledger),
       window_(kWindowFirst) {
@@ -82,6 +87,7 @@ void Evaluator::follow_tables() {
   }
   quota_.set_applied(store::charged_bytes(*tables_) - deployment_bytes_);
   quota_.set_imported_keys(tables_->spaces.data_bytes_of(store::Space::imported_keys));
+  if (inherited_feed_id_ && inherited_feed_id_ != feed_id_in(tree)) inherited_feed_id_.reset();
   needs_sweep_ = needs_sweep(tree) || store::has_feed_excess(*tables_);
   // If an index of an import fails at the quota, its entries fill the quota until they are swept.
   quota_.set_importing(import_.stage != store::ImportStage::done ||
@@ -374,6 +380,8 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
     phase_ = Phase::draining;
   if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
   if (code_ != nullptr) queue_tasks(conditions);
+  if (needs_feed_id() && phase_ == Phase::open && batch_.empty() && waiting_.size() > 0)
+    renew_feed_id(conditions);
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
@@ -401,11 +409,15 @@ void Evaluator::reopen(const Conditions& conditions) {
     });
   Bytes writes = conditions.deployment_record;
   if (writes.empty() && code_ != nullptr) writes = writes_for_code(conditions);
-  if (tables_->space_bytes(store::Space::feed) != 0 &&
-      (conditions.is_feed_stale || displaces_data(tables_->tree(), writes)))
-    restart_feed(*tables_, feed_entropy(conditions), &writes);
+  const bool restarts_feed = tables_->space_bytes(store::Space::feed) != 0 &&
+                             (conditions.is_feed_stale || displaces_data(tables_->tree(), writes));
+  if (restarts_feed) restart_feed(*tables_, feed_entropy(conditions), &writes);
   if (resumes_from_ && !has_waiting_timers(tables_->tree())) resumes_from_.reset();
   tasks_.find_resumed_starts();
+  if (needs_feed_id() && !restarts_feed &&
+      (!writes.empty() || needs_upkeep(conditions) ||
+       conditions.now >= background_step_at(conditions)))
+    return renew_feed_id(conditions);
   if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);
   const bool has_stepped = pacer_.drained(conditions.now);
   if (!writes.empty()) {
@@ -414,6 +426,21 @@ void Evaluator::reopen(const Conditions& conditions) {
   } else if (!has_stepped && conditions.now >= background_step_at(conditions)) {
     start_background_step(conditions);
   }
+}
+
+// The new id precedes the leadership's first transaction, and waits until there is one to propose.
+// So the elections of an idle service add nothing to its log, or to the ids that its feed keeps.
+// Reads need not wait, because no number is used again before then.
+bool Evaluator::needs_feed_id() const {
+  return inherited_feed_id_ && cluster_level_ >= rsm::kLevelFeedHistory && !RCS_MUTANT("T32-id");
+}
+
+// Just after the level was raised, transactions may be in flight, and may still move the floor.
+void Evaluator::renew_feed_id(const Conditions& conditions) {
+  if (proposed_.empty())
+    propose({.flow = kNodeFlow},
+            {.writes = store::renew_feed_id(*tables_, feed_entropy(conditions))});
+  phase_ = Phase::draining;
 }
 
 bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "rsm/machine.hpp"
+#include "sys/random.hpp"
 #include "table_store/imported.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/deploy/deployment_writes.hpp"
@@ -78,7 +79,8 @@ class Evaluator {
     std::span<const std::string> deployed_digests{};  // see LoadConditions
     std::optional<bool> is_file_everywhere = true;    // see LoadConditions
     DurationNs commit_ns = 0;                         // what a commit is expected to take
-    bool is_feed_stale = false;  // the change feed needs a new id before any other transaction
+    bool is_feed_stale = false;  // the change feed must restart before any other transaction
+    sys::RandomSource* random = nullptr;              // for the ids of the change feed
     uint64_t proposed_bytes_max = kProposedBytesMax;  // see ProposalBudget::limit_bytes()
   };
   struct Effects {
@@ -220,6 +222,8 @@ class Evaluator {
   void start_batch(const Conditions& conditions);
   CallResult tool_result(const Item& item, const Conditions& conditions) const;
   uint64_t feed_entropy(const Conditions& conditions) const;
+  bool needs_feed_id() const;
+  void renew_feed_id(const Conditions& conditions);
   CallResult repair_result(std::string_view call) const;
   void run_tool(const Conditions& conditions);
 
@@ -238,6 +242,7 @@ class Evaluator {
   bool holds_timers_ = false;
   IndexCatalog indexes_;
   uint64_t catalog_version_ = 1;
+  std::optional<uint64_t> inherited_feed_id_;  // while the feed has the id of an earlier leadership
 
   StepPacer pacer_;
   TaskFeed tasks_;

@@ -70,9 +70,10 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   return result;
 }
 
-// Other services and clusters must not get the same id for a feed.
+// Other services and clusters must not get the same id for a feed, nor a node that was put back.
 uint64_t Evaluator::feed_entropy(const Conditions& conditions) const {
-  return rsm::mix(rsm::mix(tables_->digest, service_.value),
+  const uint64_t random = conditions.random != nullptr ? conditions.random->next_u64() : 0;
+  return rsm::mix(rsm::mix(tables_->digest ^ random, service_.value),
                   rsm::mix(static_cast<uint64_t>(conditions.clocks.wall_ms),
                            static_cast<uint64_t>(conditions.now.ns)));
 }

@@ -31,6 +31,12 @@ bool abandons_hook(const rsm::Transaction& op) {
   return found;
 }
 
+bool renews_feed_id(const rsm::Transaction& op) {
+  return !store::for_each_write(op.writes, [](std::string_view key, auto row) {
+    return !row || key != store::kEndedFeedIdsKey;
+  });
+}
+
 // Beyond the quota, a task that has failed is scheduled again without the reason.
 bool omits_reason(const rsm::Transaction& op) {
   std::set<std::string_view> scheduled, without_reason;
@@ -57,8 +63,11 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     return std::ranges::count_if(of.row_bytes, [](const auto& row) { return row.second != 0; });
   };
   const auto rows_before = row_count(service);
-  const uint64_t feed_bytes_before = service.feed_bytes;
+  const uint64_t feed_bytes_before = service.feed_bytes, feed_start_before = service.feed_start;
   note_changes(service, op);
+  if (renews_feed_id(op) &&
+      (service.feed_start != feed_start_before || service.feed_bytes != feed_bytes_before))  // T32
+    fail_("the new id of a leadership restarted or resized a change feed");
   note_writes(service, op);
   if (service.feed_bytes > feed_bytes_before && service.quota_bytes > 0) {  // T13
     hit_("a change feed grew under a quota");
@@ -75,7 +84,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
       op.reply.view().ends_with(tables::kOverQuotaReason) || omits_reason(op) ||
       op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos;
   if (is_over_quota) ++tallies_[{op.service, term}].unmarked;
-  if (!op.command.session) service.was_last_task_over_quota = is_over_quota;
+  if (!op.command.session && !renews_feed_id(op)) service.was_last_task_over_quota = is_over_quota;
   const bool has_failed = op.result == rsm::Transaction::Result::failed;
   if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
     fail_("a failed or refused table command has effects");  // T2
@@ -149,7 +158,8 @@ void TableOracle::note_changes(Service& service, const rsm::Transaction& op) {
   uint64_t change_bytes = 0;
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
     if (key == store::kFeedKey) {
-      service.feed_id = row ? store::number_in(row->substr(0, 8)) : 0;
+      service.feed_start = row ? store::number_in(row->substr(16, 8)) : 0;
+      if (row) service.feed_starts[store::number_in(row->substr(0, 8))] = service.feed_start;
       service.feed_bytes = row ? store::number_in(row->substr(8, 8)) : 0;
     }
     is_sweep |= key.starts_with(store::kSweepPrefix) &&
@@ -164,18 +174,19 @@ void TableOracle::note_changes(Service& service, const rsm::Transaction& op) {
   if (!is_sweep) service.changes.insert(service.changes.end(), changes.begin(), changes.end());
   // Any two neighbouring parts exceed the size of one.
   const uint64_t parts = std::min<uint64_t>(changes.size(), 1 + 2 * change_bytes / kFeedPartBytes);
-  service.feed_history[op.number] = {service.feed_id, service.feed_bytes,
+  service.feed_history[op.number] = {service.feed_start, service.feed_bytes,
                                      is_sweep ? 0 : change_bytes + parts * kFeedPartOverheadBytes};
 }
 
 // T32. A full feed drops up to a sixteenth more than it must.
 bool TableOracle::may_be_gone(ServiceNum service, uint64_t feed_id, uint64_t position) {
   const auto& history = services_[service].feed_history;
+  const uint64_t start = services_[service].feed_starts[feed_id];
   uint64_t needed_bytes = kFeedOwnBytes;
   return std::any_of(history.upper_bound(position), history.end(), [&](const auto& each) {
     const FeedState& feed = each.second;
     needed_bytes += feed.added_bytes;
-    return feed.id != feed_id || needed_bytes > feed.keep_bytes - feed.keep_bytes / 16;
+    return feed.start != start || needed_bytes > feed.keep_bytes - feed.keep_bytes / 16;
   });
 }
 

@@ -33,6 +33,7 @@ class TableOracle final : public TransactionObserver {
   std::vector<RowChange> changes_between(ServiceNum service, uint64_t after, uint64_t until);
   bool has_feed(ServiceNum service) { return services_[service].feed_bytes != 0; }
   // Whether the feed was replaced after that transaction, or was too small for the later changes.
+  // The new id of a leadership is no reason.
   bool may_be_gone(ServiceNum service, uint64_t feed_id, uint64_t position);
   std::string pending_task(ServiceNum num);  // empty: all timers and hooks have run
   bool has_paused_timers();
@@ -54,16 +55,17 @@ class TableOracle final : public TransactionObserver {
 
  private:
   struct FeedState {  // after a transaction
-    uint64_t id = 0, keep_bytes = 0, added_bytes = 0;
+    uint64_t start = 0, keep_bytes = 0, added_bytes = 0;
   };
   struct Service {
     std::map<Index, ChainState> states{{Index(), {}}};
     std::map<uint64_t, ChainState> states_by_number{{0, {}}};
     std::vector<RowChange> changes;
     std::map<uint64_t, FeedState> feed_history;  // by transaction
-    uint64_t feed_id = 0;
-    uint64_t feed_bytes = 0;   // its configured size; 0: it is off
-    uint64_t quota_bytes = 0;  // at its last committed run; 0: none was in force
+    std::map<uint64_t, uint64_t> feed_starts;    // by id: the transaction that began its feed
+    uint64_t feed_start = 0;                     // 0: it is off
+    uint64_t feed_bytes = 0;                     // its configured size; 0: it is off
+    uint64_t quota_bytes = 0;                    // at its last committed run; 0: none was in force
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, bool> is_task;          // by timer

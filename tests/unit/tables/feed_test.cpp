@@ -3,6 +3,7 @@
 
 #include "base/prng.hpp"
 #include "rig.hpp"
+#include "rsm/ops.hpp"
 #include "tables/admin/tool_feed.hpp"
 #include "tables/admin/tool_reader.hpp"
 #include "tables/admin/tool_repair.hpp"
@@ -40,6 +41,7 @@ struct Fed : test::Rig {
     commit(result.writes);
     return result.growth_bytes;
   }
+  void renew_id() { commit(store::renew_feed_id(*store->pin(), 1)); }
   void run(const Body& body) {
     const Bytes writes = propose(body, Call::Kind::command, V("[run]")).writes;
     discard();
@@ -55,7 +57,9 @@ struct Fed : test::Rig {
     (position.empty() ? out.raw(kNil) : out.text(position)).natural(part).raw(V(table));
     ToolReader reader;
     reader.set_tables(store->pin());
-    const CallResult result = reader.answer(call, SessionNum(1), Mono());
+    ToolReader::Surroundings cluster{};
+    cluster.level = level;
+    const CallResult result = reader.answer(call, SessionNum(1), Mono(), cluster);
     Page page{.refusal = -result.app_code};
     if (result.app_code != 0) return page;
     In in(result.reply.view());
@@ -82,7 +86,14 @@ struct Fed : test::Rig {
     commit(result.writes);
     return result.reply.str();
   }
+
+  uint32_t level = rsm::kLevelMax;
 };
+
+std::string id_of(const std::string& position) { return position.substr(0, 16); }
+std::string later(const std::string& position, uint64_t transactions) {
+  return position.substr(0, 17) + std::to_string(std::stoull(position.substr(17)) + transactions);
+}
 
 TEST(Feed, HasTheNetChangesOfEachTransaction) {
   Fed fed(1 << 20);
@@ -101,9 +112,87 @@ TEST(Feed, HasTheNetChangesOfEachTransaction) {
                                       V("[insert,other,5,6]"), V("[delete,t,1,nil]")}));
   EXPECT_EQ(fed.read(start, 0, "other").changes, std::vector{V("[insert,other,5,6]")});
   EXPECT_TRUE(fed.read(all.position).changes.empty());
+  EXPECT_EQ(fed.read(all.position + "0").refusal, RAFTCS_ERR_EVICTED);
+  fed.level = rsm::kLevelFeedHistory - 1;
   for (const std::string& wrong : {all.position + "0", start.substr(1), start + "x", V("[1]")})
     EXPECT_EQ(fed.read(wrong).refusal, RAFTCS_ERR_INVALID_ARGUMENT);
   EXPECT_EQ(fed.read(start, 1000).refusal, RAFTCS_ERR_INVALID_ARGUMENT);
+}
+
+TEST(Feed, AnEarlierIdContinuesUpToItsEnd) {
+  Fed fed(1 << 20);
+  const std::string start = fed.read("").position;
+  fed.set("1", "a");
+  fed.commit({});
+  const std::string end = fed.read("").position;
+  fed.renew_id();
+  fed.renew_id();
+  fed.set("2", "b");
+  const std::string second_end = fed.read("").position;
+  fed.renew_id();
+  const std::string newest = fed.read("").position;
+  EXPECT_NE(id_of(second_end), id_of(end));
+  EXPECT_NE(id_of(newest), id_of(second_end));
+
+  const Page first = fed.read(start), second = fed.read(end), third = fed.read(second_end);
+  EXPECT_EQ(first.changes, std::vector{V("[insert,t,1,a]")});
+  EXPECT_EQ(first.position, end);
+  EXPECT_EQ(second.changes, std::vector{V("[insert,t,2,b]")});
+  EXPECT_EQ(second.position, second_end);
+  EXPECT_TRUE(first.has_more && second.has_more);
+  EXPECT_TRUE(third.changes.empty() && !third.has_more);
+  EXPECT_EQ(third.position, newest);
+  EXPECT_EQ(fed.read(id_of(newest) + start.substr(16)).changes, first.changes);
+
+  EXPECT_EQ(fed.read(later(end, 1)).refusal, RAFTCS_ERR_EVICTED);
+  EXPECT_EQ(fed.read(end, 1).refusal, RAFTCS_ERR_EVICTED) << "it has a part of a lost transaction";
+  EXPECT_EQ(fed.read(newest, 1).refusal, RAFTCS_ERR_EVICTED);
+  EXPECT_EQ(fed.read("0123456789abcdef" + end.substr(16)).refusal, RAFTCS_ERR_EVICTED);
+}
+
+TEST(Feed, ARestartedFeedInheritsNoId) {
+  Fed fed(1 << 20);
+  const std::string first = fed.read("").position;
+  fed.renew_id();
+  const std::string second = fed.read("").position;
+  Bytes writes;
+  restart_feed(*fed.store->pin(), 1, &writes);
+  fed.commit(writes);
+  fed.renew_id();
+  for (const std::string& position : {first, second, later(first, 2), later(second, 1)})
+    EXPECT_EQ(fed.read(position).refusal, RAFTCS_ERR_EVICTED);
+  fed.keep(0);
+  EXPECT_FALSE(fed.store->tree().get(store::kEndedFeedIdsKey));
+}
+
+TEST(Feed, IdsTakeNoRoomFromChangesAndAreBounded) {
+  Fed fed(4096);
+  const auto stored_ids = [&fed] {
+    return fed.store->tree().get(store::kEndedFeedIdsKey).value_or("").size() / 16;
+  };
+  const std::string start = fed.read("").position;
+  fed.set("1", "a");
+  const uint64_t used_bytes = fed.used_bytes();
+  fed.renew_id();
+  const std::string second = fed.read("").position;
+  // Thousands of further leaderships, in one step.
+  std::string ids(fed.store->tree().get(store::kEndedFeedIdsKey).value_or(""));
+  for (uint64_t id = 2; id < store::kEndedFeedIdsMax; ++id) {
+    store::append_number(&ids, id);
+    store::append_number(&ids, fed.store->head());
+  }
+  ASSERT_TRUE(fed.store->put(store::kEndedFeedIdsKey, ids).is_ok());
+  fed.renew_id();
+  EXPECT_EQ(fed.read(start).changes, std::vector{V("[insert,t,1,a]")});
+  EXPECT_EQ(fed.used_bytes(), used_bytes);
+  fed.renew_id();
+  EXPECT_EQ(stored_ids(), store::kEndedFeedIdsMax);
+  EXPECT_EQ(fed.read(start).refusal, RAFTCS_ERR_EVICTED);
+  EXPECT_EQ(fed.read(second).refusal, 0);
+
+  for (int i = 0; i < 10; ++i) fed.set("1", std::string(1000, 'a'));
+  fed.renew_id();
+  EXPECT_EQ(stored_ids(), 1u);
 }
 
 TEST(Feed, ALargeTransactionSpansPages) {
@@ -121,6 +210,16 @@ TEST(Feed, ALargeTransactionSpansPages) {
     EXPECT_EQ(page.part != 0, page.has_more);
   }
   EXPECT_GT(pages, 2u);
+  EXPECT_EQ(changes, 5000u);
+
+  const std::string end = page.position;
+  page = fed.read(start);
+  for (changes = page.changes.size(); page.part != 0; changes += page.changes.size()) {
+    EXPECT_EQ(page.position, start);
+    fed.renew_id();
+    page = fed.read(page.position, page.part);
+  }
+  EXPECT_EQ(page.position, end) << "a failover must not rename a transaction that is being read";
   EXPECT_EQ(changes, 5000u);
 }
 

@@ -257,6 +257,7 @@ class Failover(Store):
         self.assertEqual(
             [(each['key'], number_of(each['last'])) for each in follower.changes(3)],
             list(enumerate(numbers)))
+        self.assertEqual(len({each['last'].split(':')[0] for each in follower.changes(3)}), 3)
 
 
 class OtherUser(Case):

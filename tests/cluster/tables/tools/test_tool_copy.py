@@ -148,12 +148,15 @@ class Case(unittest.TestCase):
 
     def await_current(self, copy):
         """As the manual monitors a copy."""
-        feed, number = json.loads(self.table('feed', '-o', 'json').stdout)['position'].split(':')
+        def newest():
+            return json.loads(self.table('feed', '-o', 'json').stdout)['position'].split(':')
+        feed, number = newest()
 
         def is_current():
             self.assertIsNone(copy.process.poll(), copy.err.read_text())
             (position,), = select(self.file, 'select position from raftcs_copy')
-            return position.startswith(feed) and int(position.split(':')[1]) >= int(number)
+            return int(position.split(':')[1]) >= int(number) and (
+                position.startswith(feed) or position.startswith(newest()[0]))
         support.wait_until(is_current, 'a current copy')
 
     def read(self, query=USERS, **how):

@@ -37,19 +37,51 @@ class FeedRenewalTest : public testing::Test {
   }
 
   // Asks node 1 once. Returns the id, "busy", "off", or nothing if no answer has come.
-  std::string feed_id(const std::string& service) {
+  std::string feed_id(const std::string& service) { return read(service).substr(0, 16); }
+  // Likewise, with the whole position after a page, or "gone".
+  std::string read(const std::string& service, const std::string& from = {}) {
     std::string call(tables::kToolMark);
-    tables::Out(&call).array(4).text("changes").raw(tables::kNil).natural(0).raw(tables::kNil);
+    tables::Out out(&call);
+    out.array(4).text("changes");
+    (from.empty() ? out.raw(tables::kNil) : out.text(from)).natural(0).raw(tables::kNil);
     TestClient reader(cluster_, 1);
     reader.send(wire::Query{0, 1, service, Bytes::copy(call), wire::Consistency::stale});
     cluster_.run(10 * kMs);
     const auto reply = reader.last<wire::QueryResponse>();
     if (!reply || reply->status != RAFTCS_OK)
       return reply && reply->status == RAFTCS_ERR_BUSY ? "busy" : "";
-    if (reply->app_code != 0) return "off";
+    if (reply->app_code != 0) return reply->app_code == -RAFTCS_ERR_EVICTED ? "gone" : "off";
     tables::In page(reply->result.view());
     page.map(), page.text(), page.value(), page.text();
-    return std::string(page.text().substr(0, 16));
+    return std::string(page.text());
+  }
+  // Makes transactions in service "a".
+  void write(uint64_t count) {
+    TestClient client(cluster_, cluster_.wait_for_leader());
+    ASSERT_TRUE(client.create(1, cluster_.next_nonce()));
+    std::string call(tables::kToolMark);
+    tables::Out(&call).array(2).text("feed").natural(4096);
+    for (uint64_t id = 1; id <= count; ++id) {
+      client.send(wire::Request{1, RequestId(id), RequestId(id), "a", Bytes::copy(call)});
+      cluster_.run(100 * kMs);
+    }
+    ASSERT_EQ(client.all<wire::Response>().size(), count);
+  }
+  using Files = std::map<std::string, std::vector<uint8_t>>;
+  Files copy_directory() {
+    Files files;
+    const auto names = cluster_.disk(1).list("/data");
+    for (const std::string& name : *names)
+      files["/data/" + name] = *cluster_.disk(1).contents("/data/" + name);
+    return files;
+  }
+  void put_back(const Files& files) {
+    cluster_.wipe(1);
+    ASSERT_TRUE(cluster_.disk(1).make_directories("/data").is_ok());
+    for (const auto& [path, bytes] : files) {
+      const auto file = cluster_.disk(1).open(path, sys::OpenMode::create);
+      ASSERT_TRUE((*file)->write_at(0, bytes.data(), bytes.size()).is_ok());
+    }
   }
   void truncate_log() {
     cluster_.kill(1);
@@ -85,7 +117,41 @@ class FeedRenewalTest : public testing::Test {
   std::string old_a_, old_b_;
 };
 
-TEST_F(FeedRenewalTest, OnlyTheStartAfterATruncationChangesTheIds) {
+TEST_F(FeedRenewalTest, ALeadershipGivesOneNewIdBeforeItsFirstTransaction) {
+  const std::string before = read("a"), idle = read("b");
+  restart();
+  write(1);
+  const std::string renewed = read("a");
+  EXPECT_NE(renewed.substr(0, 16), old_a_);
+  EXPECT_EQ(std::stoull(renewed.substr(17)), std::stoull(before.substr(17)) + 2);
+  EXPECT_EQ(read("a", before), renewed);
+  write(2);
+  EXPECT_EQ(feed_id("a"), renewed.substr(0, 16));
+  EXPECT_EQ(read("b"), idle);
+}
+
+// The copy is made while the node runs, so the first lost position has an id that the copy knows.
+TEST_F(FeedRenewalTest, ADirectoryThatWasPutBackEndsOnlyTheLostPositions) {
+  const std::string kept = read("a");
+  const Files copy = copy_directory();
+  write(1);
+  std::vector<std::string> lost{read("a")};
+  for (int life = 0; life < 2; ++life) {
+    cluster_.kill(1);
+    put_back(copy);
+    cluster_.start(1);
+    ASSERT_EQ(cluster_.wait_for_leader(), 1u);
+    cluster_.run(kNsPerSecond);
+    for (const uint64_t transactions : {0, 3}) {
+      write(transactions);
+      for (const std::string& position : lost) EXPECT_EQ(read("a", position), "gone");
+      EXPECT_EQ(read("a", kept), read("a"));
+    }
+    lost.push_back(read("a"));
+  }
+}
+
+TEST_F(FeedRenewalTest, OnlyTheStartAfterATruncationChangesTheIdsOfIdleServices) {
   restart();
   EXPECT_EQ(feed_id("a"), old_a_);
   truncate_log();
@@ -152,6 +218,24 @@ class FeedOfSurvivorTest : public FeedRenewalTest {
   FeedOfSurvivorTest() : FeedRenewalTest(3) {}
 };
 
+TEST_F(FeedOfSurvivorTest, APositionContinuesThroughFailovers) {
+  std::vector<std::string> positions{read("a")};
+  for (int failover = 0; failover < 3; ++failover) {
+    const uint64_t leader = cluster_.wait_for_leader();
+    cluster_.kill(leader);
+    ASSERT_NE(cluster_.wait_for_leader(), 0u);
+    cluster_.start(leader);
+    write(1);
+    cluster_.run(2 * kNsPerSecond);
+    const std::string newest = read("a");
+    for (const std::string& position : positions) {
+      EXPECT_NE(position.substr(0, 16), newest.substr(0, 16));
+      EXPECT_EQ(read("a", position), newest);
+    }
+    positions.push_back(newest);
+  }
+}
+
 // Release 0.8 ignores the marker, and may have added members since.
 TEST_F(FeedOfSurvivorTest, AFollowerWithTheMarkerServesTheFeedOfItsLeader) {
   cluster_.kill(1);
@@ -168,20 +252,12 @@ TEST_F(FeedOfSurvivorTest, AFollowerWithTheMarkerServesTheFeedOfItsLeader) {
 // The harness's clock was never set, so both clusters jump to the same index.
 TEST_F(FeedOfSurvivorTest, TwoNewClustersFromTheSameDataHaveDifferentIds) {
   for (uint64_t id = 1; id <= 3; ++id) cluster_.kill(id);
-  sim::SimDisk& disk = cluster_.disk(1);
-  std::map<std::string, std::vector<uint8_t>> files;
-  const auto names = disk.list("/data");
-  for (const std::string& name : *names) files["/data/" + name] = *disk.contents("/data/" + name);
+  const Files files = copy_directory();
   SeededRandom random(1);
   std::vector<std::string> ids{old_a_};
   for (int attempt = 0; attempt < 2; ++attempt) {
-    cluster_.wipe(1);
-    ASSERT_TRUE(disk.make_directories("/data").is_ok());
-    for (const auto& [path, bytes] : files) {
-      const auto file = disk.open(path, sys::OpenMode::create);
-      ASSERT_TRUE((*file)->write_at(0, bytes.data(), bytes.size()).is_ok());
-    }
-    ASSERT_TRUE(server::force_new_cluster(disk, "/data", random, true).is_ok());
+    put_back(files);
+    ASSERT_TRUE(server::force_new_cluster(cluster_.disk(1), "/data", random, true).is_ok());
     cluster_.start(1);
     cluster_.run(2 * kNsPerSecond);
     const std::string id = feed_id("a");

@@ -4,7 +4,7 @@
 # (docs/internals/architecture.md); tests/lint/tidy checks the same rule on the sources. libraftcs.so is
 # made of src/capi and what it needs, and exports exactly the names of src/capi/raftcs.map.
 cmake_minimum_required(VERSION 4.4)
-project(raftcs VERSION 0.10.0 LANGUAGES C CXX)
+project(raftcs VERSION 0.11.0 LANGUAGES C CXX)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
   message(FATAL_ERROR "raftcs needs GCC 16, but ${CMAKE_CXX_COMPILER} is GCC "
     "${CMAKE_CXX_COMPILER_VERSION}. Set CC and CXX to a newer one, and use a new build directory.")

@@ -63,7 +63,7 @@ extern "C" {
 #endif
 
 #define RAFTCS_VERSION_MAJOR 0
-#define RAFTCS_VERSION_MINOR 10
+#define RAFTCS_VERSION_MINOR 11
 #define RAFTCS_VERSION_PATCH 0
 
 typedef struct raftcs_config raftcs_config_t;

@@ -10,7 +10,7 @@ from ctypes import (CDLL, CFUNCTYPE, POINTER, Structure, c_char_p, c_int, c_int3
 from typing import Any, Callable, Dict, Optional, Tuple
 
 HEADER_VERSION_MAJOR = 0
-HEADER_VERSION_MINOR = 10
+HEADER_VERSION_MINOR = 11
 HEADER_VERSION_PATCH = 0
 
 # enum raftcs_status_code

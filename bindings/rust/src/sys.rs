@@ -3,7 +3,7 @@
 use std::os::raw::{c_char, c_int, c_void};
 
 pub const VERSION_MAJOR: u32 = 0;
-pub const VERSION_MINOR: u32 = 10;
+pub const VERSION_MINOR: u32 = 11;
 pub const OK: i32 = 0;
 pub const ERR_INVALID_ARGUMENT: i32 = -1;
 pub const ERR_BAD_HANDLE: i32 = -2;

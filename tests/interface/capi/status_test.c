@@ -37,8 +37,8 @@ static void predicates(void **state) {
 
 static void version_and_features(void **state) {
     (void)state;
-    assert_int_equal(raftcs_version(), 0u << 24 | 10u << 16 | 0u << 8);
-    assert_string_equal(raftcs_version_string(), "0.10.0");
+    assert_int_equal(raftcs_version(), 0u << 24 | 11u << 16 | 0u << 8);
+    assert_string_equal(raftcs_version_string(), "0.11.0");
     assert_int_equal(raftcs_has("client"), 1);
     assert_int_equal(raftcs_has("server"), 1);
     assert_int_equal(raftcs_has("teleport"), 0);

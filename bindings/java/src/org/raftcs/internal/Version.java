@@ -4,7 +4,7 @@ package org.raftcs.internal;
 /** Of the header that the classes were written for. */
 public final class Version {
     public static final int MAJOR = 0;
-    public static final int MINOR = 10;
+    public static final int MINOR = 11;
 
     private Version() {}
 }

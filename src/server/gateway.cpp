@@ -142,7 +142,7 @@ std::shared_ptr<rsm::CommandName> Gateway::take_name(const Connection& c,
   auto name = std::make_shared<rsm::CommandName>();
   name->owner = Bytes::copy(node_.access.name_of(c.key));
   // Until the stage `done`, the next leader may be a member that knows no client's name.
-  if (!name->owner.empty() && node_.cluster_level >= rsm::kLevelKeyMatching)
+  if (!name->owner.empty())
     name->scope =
         node_.options.security.allows_keyless ? rsm::KeyScope::securing : rsm::KeyScope::secured;
   name->name = Bytes::copy(named.name);
@@ -163,8 +163,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     Result<Bytes> vouched = take_vouched_user(&m.service);
     if (!vouched) return deny(vouched.status());
     user = std::move(*vouched);
-    if (name != nullptr && names_user(user) && node_.cluster_level >= rsm::kLevelKeyMatching)
-      name->user = rsm::hash64(0, user.data(), user.size());
+    if (name != nullptr && names_user(user)) name->user = rsm::hash64(0, user.data(), user.size());
   }
   if (tables::is_tool_call(m.payload.view())) {
     const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);

@@ -10,7 +10,7 @@
 namespace tools {
 namespace {
 
-constexpr uint32_t kHighestLevel = 12;  // the server's level_max in this release
+constexpr uint32_t kHighestLevel = 13;  // the server's level_max in this release
 
 Json request_change(const Context& context, const std::string& verb, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());

@@ -48,12 +48,8 @@ std::string describe_quota(const Json& quota) {
   return text + "\n";
 }
 
-// This only reads. Lower levels count the memory differently, so the plan would be wrong there.
+// This only reads.
 QuotaPlan plan_with_leader(Session& session, const Json& args) {
-  const Json status = parse_reply(session.admin({}, "status", "{}"), "status");
-  if (status.at("level").get<uint32_t>() < kLowestLevel)
-    throw Failure(kFailed, "this setting needs feature level " + std::to_string(kLowestLevel) +
-                               "; run: raftcs level raise");
   return plan_quota(
       parse_reply(session.admin({}, "table_quota", R"({"members":true})"), "table_quota"), args);
 }

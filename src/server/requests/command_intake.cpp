@@ -5,9 +5,7 @@
 
 #include "base/mutant.hpp"
 #include "plugin/builtin_types.hpp"
-#include "raft/membership.hpp"
 #include "server/sessions/missing_service.hpp"
-#include "server/sessions/pending_bootstrap.hpp"
 #include "server/tables/user_access.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/deploy/call_fingerprint.hpp"
@@ -20,18 +18,6 @@ namespace {
 // A session that writes at most this often is not throttled. Rejected commands do not queue, so it
 // would otherwise rarely be admitted during a bulk load.
 constexpr DurationNs kSeldomNs = kNsPerSecond;
-
-// A key that is stored below rsm::kLevelKeyMatching keeps the weaker rules of that level, so a new
-// cluster stores none before it knows its level. One with a witness must serve without a member.
-Status check_keys_can_be_stored(const NodeState& node, SessionTable& sessions) {
-  if (node.cluster_level >= rsm::kLevelKeyMatching ||
-      sessions.find_id(PendingBootstrap::session_id()) == nullptr ||
-      raft::find_witness(node.raft.membership()) != nullptr)
-    return Status::ok();
-  return {RAFTCS_ERR_BAD_STATE,
-          "the command was refused: a new cluster accepts idempotency keys only when all its "
-          "initial members have started. Start or remove the missing member; see: raftcs status"};
-}
 
 }  // namespace
 
@@ -97,13 +83,10 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
     if (!node_.services_changed)
       return {RAFTCS_ERR_NOT_FOUND, missing_service_text(node_, sessions_.table, m.service)};
   }
-  if (call.key != nullptr) {
-    if (call.key->name.empty() || call.key->name.size() > wire::kCommandNameBytesMax)
-      return {
-          RAFTCS_ERR_INVALID_ARGUMENT,
-          "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
-    RCS_TRY(check_keys_can_be_stored(node_, sessions_.table));
-  }
+  if (call.key != nullptr &&
+      (call.key->name.empty() || call.key->name.size() > wire::kCommandNameBytesMax))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
   if (call.has_tables && !call.user.empty())
     return authorize_user(node_.access, call.connection.key, call.user);
   if (call.has_tables && !tables::is_tool_call(m.payload.view()))
@@ -204,9 +187,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
 [[gnu::always_inline]] inline std::shared_ptr<const rsm::CommandName> CommandIntake::key_of(
     const Arrival& call) const {
   const Bytes& payload = call.request.payload;
-  if (call.key == nullptr || node_.cluster_level < rsm::kLevelKeyMatching ||
-      tables::is_tool_call(payload.view()))
-    return call.key;
+  if (call.key == nullptr || tables::is_tool_call(payload.view())) return call.key;
   return call.has_tables || wire::has_map(payload) ? tables::with_fingerprint(call.key, payload)
                                                    : call.key;
 }

@@ -28,7 +28,7 @@ Status old_members_condition(const NodeState& node, const MemberOffers& members)
   return {RAFTCS_ERR_BAD_STATE,
           "this node cannot serve as leader: it needs cluster feature level " +
               std::to_string(rsm::kLevelFloor) + ", which no majority of the voters supports (" +
-              names + "). Start those members with raftcs 0.9 or later"};
+              names + "). Start those members with raftcs 0.10 or later"};
 }
 
 }  // namespace

@@ -18,8 +18,8 @@
 
 namespace tools {
 
-// The lowest feature level that is supported. Only a leader of release 0.9 serves below it.
-constexpr uint32_t kLowestLevel = 11;
+// The lowest feature level that is supported. Only a leader of release 0.10 serves below it.
+constexpr uint32_t kLowestLevel = 12;
 
 // Exit codes of every program; scripts rely on them (docs/operate/command-line.md).
 enum ExitCode : int {

@@ -44,7 +44,7 @@ class LevelRaise(unittest.TestCase):
         self.assertIn('service kv would run version 5 instead of 1',
                       self.cluster.cli('level', 'raise', '--dry-run').stderr)
         self.assertEqual(self.versions(), {'kv': 1, 'queue': 1, 'counter': 1})
-        self.assertEqual(self.json('level', 'show'), {'level': 11})
+        self.assertEqual(self.json('level', 'show'), {'level': 12})
         result = self.json('level', 'raise')
         self.assertEqual(self.versions(), {'kv': 5, 'queue': 2, 'counter': 2})
         self.assertEqual({each['name']: each['version'] for each in result['services']},

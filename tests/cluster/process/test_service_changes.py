@@ -24,8 +24,8 @@ class ServiceChanges(suite.Suite):
         return [s['name'] for s in json.loads(self.must('-o', 'json', 'service', 'list'))]
 
     def test_a_service_can_be_renamed_and_dropped(self):
-        suite.wait_for(lambda: self.must('level', 'show') == '12\n', 'the level of a new cluster')
-        self.assertIn('at level 12 already', self.must('level', 'raise'))
+        suite.wait_for(lambda: self.must('level', 'show') == '13\n', 'the level of a new cluster')
+        self.assertIn('at level 13 already', self.must('level', 'raise'))
         self.must('service', 'create', 'notes', 'org.raftcs.kv')
         client = self.connected()
         notes = kv.Kv(client, service='notes')

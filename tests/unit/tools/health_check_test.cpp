@@ -163,13 +163,13 @@ TEST(Judgement, AHaltedServiceIsNoLostQuorum) {
 TEST(Judgement, NamesAMemberOrWitnessThatLacksTheLowestLevel) {  // kLowestLevel
   auto nodes = healthy(3);
   nodes[2].status["witness"] = true;
-  for (NodeAnswer& node : nodes) node.status["level_max"] = 11;
+  for (NodeAnswer& node : nodes) node.status["level_max"] = 12;
   EXPECT_EQ(judge(nodes).level, Level::good);
-  nodes[1].status["level_max"] = 10;
+  nodes[1].status["level_max"] = 11;
   nodes[2].status["level_max"] = 7;
   EXPECT_EQ(judge(nodes).line(),
-            "WARNING: member 2 supports feature levels up to 10, but 11 is needed: upgrade raftcs "
-            "there; member 3 supports feature levels up to 7, but 11 is needed: upgrade raftcs "
+            "WARNING: member 2 supports feature levels up to 11, but 12 is needed: upgrade raftcs "
+            "there; member 3 supports feature levels up to 7, but 12 is needed: upgrade raftcs "
             "there");
 }
 

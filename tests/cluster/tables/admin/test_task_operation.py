@@ -254,7 +254,7 @@ class OneNode(unittest.TestCase):
         agenda.set_mode('')
         cluster.install(1, 'agenda.run', program(BASE + HOURLY))
         await_runs(agenda, 'hourly')
-        advice = 'the feature level is 11, and every member supports 12'
+        advice = 'the feature level is 12, and every member supports 13'
         self.assertIn(advice, cluster.cli('status').stderr)
         self.assertIn(advice, cluster.cli('explain').stdout)
         cluster.must('level', 'raise', '--yes')

@@ -8,7 +8,6 @@
 #include "server/backup/recovery.hpp"
 #include "support/peer_bodies.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
-#include "wire/command_name.hpp"
 #include "wire/offers_codec.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -197,7 +196,7 @@ TEST_F(LevelFloorTest, LV_01_WithoutASupportingQuorumALeaderNamesTheOldMembersAn
   EXPECT_EQ(level(lead), kOldLevel);
   EXPECT_EQ(status(lead).at("health_level"), 2);
   for (const auto& [id, highest] : highest_levels_)
-    EXPECT_NE(condition(lead).find("member " + std::to_string(id) + " supports levels up to 10"),
+    EXPECT_NE(condition(lead).find("member " + std::to_string(id) + " supports levels up to 11"),
               std::string::npos)
         << condition(lead);
   highest_levels_.clear();
@@ -258,32 +257,17 @@ TEST_F(LevelFloorTest, ANewClusterStartsAtTheHighestLevelOfItsMembers) {
   }
 }
 
-TEST_F(LevelFloorTest, ABootstrapWithASilentMemberCreatesNoDecoupledServiceAndStoresNoKey) {
+TEST_F(LevelFloorTest, ABootstrapWithASilentMemberCreatesNoDecoupledService) {
   bootstrap([](server::Options& options) { options.auto_services = true; });
   c().kill(3);
   const uint64_t lead = leader();
   c().run(5 * kNsPerSecond);  // kFirstPatienceNs
-  TestClient client(c(), lead);
-  ASSERT_TRUE(client.create(1, 1));
-  const auto submit_with_key = [&](uint64_t id) {
-    wire::Request request;
-    request.channel = 1;
-    request.id = request.lowest_pending = RequestId(id);
-    request.service = wire::join_name("fragile", 0, "order-1");
-    client.clear();
-    client.send(request);
-    c().run(100 * kMs);
-    if (client.last<wire::Response>()) return raftcs_status_t{RAFTCS_OK};
-    return client.last<wire::RequestError>().value().status;
-  };
   EXPECT_EQ(level(lead), rsm::kLevelFloor);
   EXPECT_FALSE(has_service(lead, Decoupled::kType.id));
-  EXPECT_EQ(submit_with_key(1), RAFTCS_ERR_BAD_STATE);
   c().start(3);
   c().run(2 * kNsPerSecond);
   EXPECT_EQ(level(lead), rsm::kLevelMax);
   EXPECT_TRUE(has_service(lead, Decoupled::kType.id));
-  EXPECT_EQ(submit_with_key(2), RAFTCS_OK);
 }
 
 TEST_F(LevelFloorTest, ASilentWitnessDelaysNoDecoupledService) {

@@ -117,7 +117,7 @@ inline void check(raftcs_status_t status, raftcs_error_t* const& error) {
 
 // Refuses a library that is too old. A client, a server and a harness all begin with this check.
 inline void check_library_version() {
-  constexpr uint32_t kOldestMinor = 9;
+  constexpr uint32_t kOldestMinor = 10;
   const uint32_t major = raftcs_version() >> 24, minor = raftcs_version() >> 16 & 255;
   if (major == RAFTCS_VERSION_MAJOR && minor >= kOldestMinor) return;
   throw Error(RAFTCS_ERR_VERSION_MISMATCH,

@@ -166,10 +166,6 @@ func Dial(endpoints ...string) (*Client, error) {
 
 // Open creates a client and starts to connect. Calls wait until the session is open.
 func Open(options Options) (*Client, error) {
-	if !supportsClients {
-		return nil, refusal(C.RAFTCS_ERR_UNSUPPORTED,
-			"a client needs the libraftcs of 0.10: upgrade the library")
-	}
 	options.Settings = withAbsoluteKeyPaths(options.Settings)
 	var config *C.raftcs_config_t
 	if err := refusal(C.raftcs_config_create(&config), ""); err != nil {

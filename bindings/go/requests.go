@@ -2,33 +2,13 @@
 
 package raftcs
 
-/*
-#cgo LDFLAGS: -ldl -rdynamic
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <raftcs.h>
-
-// Linking this function would keep a service from starting on a node of release 0.9. With
-// -rdynamic, dlsym also finds it in a program that has linked libraftcs.a.
-static __typeof__(raftcs_client_set_current_push) *set_current_push_of_library;
-
-static int find_set_current_push(void) {
-	set_current_push_of_library = dlsym(RTLD_DEFAULT, "raftcs_client_set_current_push");
-	return set_current_push_of_library != NULL;
-}
-
-static void set_current_push(raftcs_client_t *client, uint64_t id) {
-	set_current_push_of_library(client, id);
-}
-*/
+// #include <raftcs.h>
 import "C"
 
 import (
 	"context"
 	"sync"
 )
-
-var supportsClients = C.find_set_current_push() != 0
 
 // Request is a push from a service. Err means that the session and its undelivered pushes were
 // lost. Later pushes belong to the next session.
@@ -152,7 +132,7 @@ func (c *Client) consume(ctx context.Context, deliver func(Request) error) error
 		return nil
 	}
 	for {
-		c.withHandle(func() { C.set_current_push(c.handle, 0) })
+		c.withHandle(func() { C.raftcs_client_set_current_push(c.handle, 0) })
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -174,7 +154,7 @@ func (c *Client) consume(ctx context.Context, deliver func(Request) error) error
 // setCurrent tells the library that the program has this push.
 func (c *Client) setCurrent(request Request) {
 	c.withSession(request, func() {
-		C.set_current_push(c.handle, C.uint64_t(request.ID))
+		C.raftcs_client_set_current_push(c.handle, C.uint64_t(request.ID))
 	})
 }
 

@@ -7,7 +7,7 @@ import "C"
 
 import "fmt"
 
-const oldestMinor = 9 // a service gets the library of its node
+const oldestMinor = 10 // a service gets the library of its node
 
 func init() {
 	version := C.raftcs_version()

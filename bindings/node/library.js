@@ -8,7 +8,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 
 const MAJOR = 0; // of include/raftcs.h
-const MINOR = 9; // a service gets the library of its node
+const MINOR = 10; // a service gets the library of its node
 const NODE_MAJOR = 26; // an older one would load the addon, and then fail in the middle of a call
 
 function addon() {

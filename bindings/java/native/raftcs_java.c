@@ -17,8 +17,7 @@
 #include "raftcs_sql.h"
 #include "raftcs_watch.h"
 
-// Library.java checks the version before any other call. Release 0.9 lacks the last two functions,
-// which only a client needs.
+// Library.java checks the version before any other call.
 #define FUNCTIONS(X)                 \
   X(raftcs_version)                  \
   X(raftcs_status_name)              \
@@ -205,7 +204,6 @@ NATIVE(jboolean, isRetriable, jint status) { return api.raftcs_status_is_retriab
 // ---- client lifecycle
 
 NATIVE(jlong, createQueue) {
-  if (api.raftcs_client_set_current_push == NULL) return RAFTCS_ERR_UNSUPPORTED;
   const raftcs_queue_options_t options = {
       .struct_size = sizeof options,
       .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES};

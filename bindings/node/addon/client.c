@@ -32,8 +32,6 @@ void finalize_client(napi_env env, void* data, void* hint) {
 
 // create([name, value, ...]): a handle, or [status, message].
 static napi_value create(napi_env env, napi_value* in) {
-  if (api.raftcs_client_set_current_push == NULL)
-    return fail(env, "a client needs the libraftcs of 0.10: upgrade the library");
   client_t* self = calloc(1, sizeof *self);
   if (self == NULL) return fail(env, "out of memory");
   raftcs_config_t* config = NULL;

@@ -11,8 +11,7 @@
 #include "raftcs_watch.h"
 #include "raftcs_worker.h"
 
-// library.js checks the version before any other call. Release 0.9 lacks the last two functions,
-// which only a client needs.
+// library.js checks the version before any other call.
 #define FUNCTIONS(X)                 \
   X(raftcs_version)                  \
   X(raftcs_status_at)                \

@@ -116,8 +116,6 @@ class Queue:
     """A raftcs_queue; events come out as copies."""
 
     def __init__(self) -> None:
-        if api.raftcs_client_set_current_push is None:
-            raise ImportError("a client or server needs the libraftcs of 0.10: upgrade the library")
         self.handle = c_void_p()
         options = _ffi.QueueOptions()
         options.struct_size = sizeof(options)

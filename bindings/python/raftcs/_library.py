@@ -19,7 +19,7 @@ from . import _ffi
 
 
 INSTALLED = f"libraftcs.so.{_ffi.HEADER_VERSION_MAJOR}"
-OLDEST_MINOR = 9  # a service gets the library of its node
+OLDEST_MINOR = 10  # a service gets the library of its node
 
 
 def _find() -> str:

@@ -62,9 +62,6 @@ class Txn(Structure):
     ]
 
 
-SESSION_ERROR_OFFSET = Txn.session_error.offset  # since release 0.10
-
-
 Run = CFUNCTYPE(c_int32, c_void_p)
 Extension = CFUNCTYPE(c_void_p, c_void_p, c_char_p)
 

@@ -76,8 +76,7 @@ class TableContext(Context):
     def __init__(self, call: Call, txn: Txn) -> None:
         self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
         self.index, self._session, self._now_ms = txn.index, txn.session, txn.now_ms
-        self._session_error = (self._user and txn.struct_size > _table_ffi.SESSION_ERROR_OFFSET
-                               and txn.session_error)
+        self._session_error = self._user and txn.session_error
 
     @property
     def now_ms(self) -> int:
@@ -282,7 +281,7 @@ class TableType:
                 if call.tracked is None:  # a query, however it has ended
                     txn.ignores_caller = not call.saw_caller
                     txn.ignores_time = not call.saw_time
-                elif call.saw_session and txn.struct_size > _table_ffi.SESSION_ERROR_OFFSET:
+                elif call.saw_session:
                     txn.relies_on_session = 1
                 call.end()
                 self._idle.append((instance, call))

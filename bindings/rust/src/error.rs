@@ -127,7 +127,7 @@ pub(crate) fn check(status: i32) -> Result<()> {
 
 /// Refuses a library that is too old. Rust runs no code at load time, so each entry point calls it.
 pub(crate) fn check_library_version() -> Result<()> {
-    const OLDEST_MINOR: u32 = 9; // a service gets the library of its node
+    const OLDEST_MINOR: u32 = 10; // a service gets the library of its node
     let version = unsafe { sys::raftcs_version() };
     let (major, minor) = (version >> 24, (version >> 16) & 255);
     if major == sys::VERSION_MAJOR && minor >= OLDEST_MINOR {

@@ -288,7 +288,7 @@ def main() -> None:
     parser.add_argument('--requests', type=int, default=30_000,
                         help='GETs in each round of the server; it has four times as many SETs')
     parser.add_argument('--library', metavar='BUILD', type=Path,
-                        help='the server with queries uses this build, such as one of 0.9')
+                        help='the server with queries uses this build, such as one of 0.10')
     parser.add_argument('--megabytes', type=int, nargs='*', default=[250, 2500],
                         help='the sizes of the values, together')
     parser.add_argument('--seconds', type=float, default=5, help='of each rate')

@@ -2,29 +2,12 @@
 //
 //   bench_engine_server reads|queries|alone HOST PORT SETTING=VALUE...
 //
-// `reads` is the example. `queries` sends its GETs as queries, and also runs on release 0.9.
+// `reads` is the example. `queries` sends its GETs as queries.
 // `alone` has no raftcs. After SIGUSR1, the first two print a line with the time of a local GET.
-#include <dlfcn.h>
-
 #include <filesystem>
 #include <format>
 
 #include "examples/rocksdb/server/member.hpp"
-
-// Release 0.9 lacks these two, and would refuse to load a program that imports them.
-raftcs_status_t raftcs_server_read(raftcs_server_t* server, const char* service,
-                                   const raftcs_call_options_t* options, raftcs_read_fn read,
-                                   void* context) {
-  static void* const found = dlsym(RTLD_NEXT, __func__);
-  return reinterpret_cast<decltype(&raftcs_server_read)>(found)(server, service, options, read,
-                                                                context);
-}
-raftcs_status_t raftcs_server_read_barrier(raftcs_server_t* server, const char* service,
-                                           uint64_t tag, const raftcs_call_options_t* options) {
-  static void* const found = dlsym(RTLD_NEXT, __func__);
-  return reinterpret_cast<decltype(&raftcs_server_read_barrier)>(found)(server, service, tag,
-                                                                        options);
-}
 
 namespace {
 

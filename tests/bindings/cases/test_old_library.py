@@ -1,4 +1,4 @@
-"""test_old_library.py LIBRARY RUNNER...: a binding refuses a libraftcs before 0.9, and says why.
+"""test_old_library.py LIBRARY RUNNER...: a binding refuses a libraftcs before 0.10, and says why.
 
 LIBRARY only reports its version. Some bindings load it by name, and the others get it preloaded.
 """
@@ -17,7 +17,7 @@ class OldLibrary(unittest.TestCase):
         environment.pop("RAFTCS_ENDPOINTS", None)
         done = subprocess.run(RUNNER, input="open\n", env=environment, capture_output=True,
                               text=True, check=False)
-        self.assertRegex(done.stderr, r"has version 0\.8\W.* needs 0\.9 or a later minor")
+        self.assertRegex(done.stderr, r"has version 0\.9\W.* needs 0\.10 or a later minor")
         self.assertNotIn("ok", done.stdout.split())
 
 

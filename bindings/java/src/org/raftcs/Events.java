@@ -23,10 +23,7 @@ final class Events {
     private int clients; // guarded like current
 
     private Events() {
-        if (queue == Status.UNSUPPORTED.code()) {
-            throw RaftcsException.of(Status.UNSUPPORTED, Outcome.NOT_APPLIED,
-                    "a client needs the libraftcs of 0.10: upgrade the library");
-        } else if (queue < 0) {
+        if (queue < 0) {
             throw RaftcsException.refusal(Status.of((int) queue));
         }
     }

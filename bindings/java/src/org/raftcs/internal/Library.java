@@ -16,10 +16,7 @@ import java.nio.file.StandardCopyOption;
  * there is one.
  */
 final class Library {
-    private static final int OLDEST_MINOR = 9; // a node names its own library for a service
-
-    // With an older library on the system, a client must get the copy in the jar.
-    private static final int OLDEST_MINOR_OF_CLIENTS = 10;
+    private static final int OLDEST_MINOR = 10; // a node names its own library for a service
 
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
 
@@ -37,9 +34,7 @@ final class Library {
             delete(joint);
         }
         String named = System.getProperty("raftcs.library", System.getenv("RAFTCS_LIBRARY"));
-        String reason = named != null
-                ? tryToLoad(named, OLDEST_MINOR)
-                : tryToLoad(OF_SYSTEM, OLDEST_MINOR_OF_CLIENTS);
+        String reason = tryToLoad(named != null ? named : OF_SYSTEM);
         if (reason != null && (named != null || !loadOwn())) {
             throw new UnsatisfiedLinkError(
                     reason
@@ -54,7 +49,7 @@ final class Library {
             return false;
         }
         try {
-            String reason = tryToLoad(own.toString(), OLDEST_MINOR_OF_CLIENTS);
+            String reason = tryToLoad(own.toString());
             if (reason != null) {
                 throw new UnsatisfiedLinkError("the one in the jar: " + reason);
             }
@@ -65,7 +60,7 @@ final class Library {
     }
 
     /** Returns null on success, and otherwise the reason why the file cannot be used. */
-    private static String tryToLoad(String file, int oldestMinor) {
+    private static String tryToLoad(String file) {
         byte[][] why = new byte[1][];
         long version = Native.load(Native.text(file), why);
         if (version < 0) {
@@ -73,12 +68,12 @@ final class Library {
         }
         long major = version >> 24;
         long minor = version >> 16 & 255;
-        if (major == Version.MAJOR && minor >= oldestMinor) {
+        if (major == Version.MAJOR && minor >= OLDEST_MINOR) {
             return null;
         }
         return String.format(
                 "%s has version %d.%d, and this needs %d.%d or a later minor",
-                file, major, minor, Version.MAJOR, oldestMinor);
+                file, major, minor, Version.MAJOR, OLDEST_MINOR);
     }
 
     private static String platform() {

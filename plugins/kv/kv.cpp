@@ -138,7 +138,7 @@ class Kv : public raftcs_sm::StateMachine {
                RAFTCS_SM_EARLY_REPLIES,
       .apply_version_max = kUniqueVersionsFrom,
       .timers = true,
-      .host_minor_required = 1,
+      .host_minor_required = 7,  // hooks get the log index
       .leaps = true,
       .subscriptions = "watch unwatch"};
 
@@ -262,10 +262,6 @@ class Kv : public raftcs_sm::StateMachine {
   // In earlier behaviour versions, a hook's changes have the version of the last command.
   void begin_hook_version(uint64_t index, uint32_t apply_version) {
     if (apply_version < kUniqueVersionsFrom) return;
-    if (index == 0)  // this replica would diverge
-      throw raftcs_sm::Error(RAFTCS_ERR_UNSUPPORTED,
-                             "behaviour version 5 of kv needs the server and the "
-                             "raftcs-plugin-host of release 0.10: upgrade them");
     since_2_.latest = version_after(since_2_.latest, index, apply_version);
   }
 
@@ -688,34 +684,6 @@ void Kv::restore(uint32_t, raftcs_sm::Reader& in) {
   watches_.restore(std::move(watches));
 }
 
-raftcs_sm_type_t* kv_type() {
-  static raftcs_sm_type_t type = *raftcs_sm::type_of<Kv>();
-  return &type;
-}
-
-// A host of release 0.9 tells hooks no log index, so it must not offer behaviour version 5.
-raftcs_status_t init(const raftcs_host_t* host, const char*) {
-  if (host->abi_minor < 7) kv_type()->apply_version_max = kUniqueVersionsFrom - 1;
-  return RAFTCS_OK;
-}
-
 }  // namespace
 
-extern "C" RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t* raftcs_plugin_entry_v1(void) {
-  static const raftcs_plugin_entry_t entry = {
-      .struct_size = sizeof entry,
-      .magic = RAFTCS_PLUGIN_MAGIC,
-      .abi_minor_built = RAFTCS_PLUGIN_ABI_MINOR,
-      .abi_minor_required = Kv::kType.host_minor_required,
-      .target = RAFTCS_PLUGIN_TARGET_64LE,
-      .type_count = 1,
-      .name = "kv",
-      .version = "5.0.0",
-      .vendor = "raftcs",
-      .license = "same as raftcs",
-      .type_at = [](uint32_t i) -> const raftcs_sm_type_t* { return i == 0 ? kv_type() : nullptr; },
-      .init = init,
-      .deinit = nullptr,
-      .extension = nullptr};
-  return &entry;
-}
+RAFTCS_PLUGIN("kv", "5.0.0", "raftcs", "same as raftcs", Kv)

@@ -108,7 +108,7 @@ class ConfiguredServerKeys final : public net::ServerKeyFiles {
   config::KeyList list_;
 };
 
-// The variable serves programs that cannot be rebuilt, and release 0.9 ignores it.
+// The variable serves programs that cannot be rebuilt.
 Result<server::SecurityFiles> security_files(const config::Config& v) {
   config::Config environment;
   if (const char* text = std::getenv("RAFTCS_SECURITY_OPEN"); text != nullptr && *text != '\0')

@@ -483,8 +483,7 @@ std::string settings_page() {
          "- Settings belong to the name. They also apply to the trial of `raftcs service create`, "
          "and a renamed service gets\n  those of its new name.\n"
          "- The node logs a warning if no service has the name, or if the service cannot read "
-         "settings: a table service, one\n  in another language, or one in a "
-         "`raftcs-plugin-host` of release 0.8 or earlier.\n";
+         "settings: a table service, or one\n  in another language.\n";
 }
 
 }  // namespace raftcs::config

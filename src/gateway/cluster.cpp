@@ -35,11 +35,6 @@ Repetition repetition_of(const Message& message, const std::string& command_name
   return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
-bool may_predate_no_tables_user(const Message& message, const Reply& reply) {
-  return message.user == kNoTablesUser && (reply.status == RAFTCS_ERR_PERMISSION_DENIED ||
-                                           reply.status == RAFTCS_ERR_INVALID_ARGUMENT);
-}
-
 Cluster::Cluster(boost::asio::io_context& io, raftcs::Config config,
                  std::chrono::milliseconds timeout)
     : io_(io), config_(std::move(config)), timeout_(timeout), events_(io, pump_.open_fd()) {
@@ -163,11 +158,6 @@ void Cluster::ended(const RequestPointer& request, const Reply& reply) {
                            reply.outcome == raftcs::Outcome::kUnknown))
     request->session->last_used = Clock::now();
   const Repetition repetition = repetition_of(request->message, request->name);
-  if (may_predate_no_tables_user(request->message, reply) &&
-      (repetition != Repetition::doubled || reply.outcome == raftcs::Outcome::kNotApplied)) {
-    request->message.user.clear();
-    return send(request);
-  }
   const auto pause = std::max(std::chrono::milliseconds{reply.retry_after_ms}, kPauseMin);
   if (!may_repeat(reply, repetition) || Clock::now() + pause >= request->deadline)
     return request->done(reply);

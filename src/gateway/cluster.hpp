@@ -107,9 +107,6 @@ class Cluster {
   boost::asio::posix::stream_descriptor events_;
 };
 
-// Whether a server before release 0.10 may have refused the message for kNoTablesUser, so that it
-// is to be sent again without. Later servers refuse a table service with another status.
-bool may_predate_no_tables_user(const Message& message, const Reply& reply);
 Reply reply_of(const raftcs::Event& event);
 Repetition repetition_of(const Message& message, const std::string& command_name);
 

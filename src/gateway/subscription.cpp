@@ -64,27 +64,19 @@ void Subscription::start_session_later() {
 
 void Subscription::ask() {
   if (is_asking_ || session_ == nullptr) return;
-  std::optional<Message> message = stream_.next();
+  const std::optional<Message> message = stream_.next();
   if (!message) return;
   is_asking_ = true;
-  message->user = user_;
-  send(*message);
-}
-
-void Subscription::send(const Message& message) {
-  const auto done = [session = session_, message](const raftcs::Event& event) {
+  const auto done = [session = session_](const raftcs::Event& event) {
     const auto owner = session->owner.lock();
-    if (owner == nullptr || owner->session_ != session) return;
-    const Reply reply = reply_of(event);
-    if (!may_predate_no_tables_user(message, reply)) return owner->on_reply(reply);
-    owner->send({.payload = message.payload, .is_query = message.is_query});
+    if (owner != nullptr && owner->session_ == session) owner->on_reply(reply_of(event));
   };
-  const raftcs::CallOptions options{.user = message.user};
+  const raftcs::CallOptions options{.user = user_};
   try {
-    if (message.is_query)
-      session_->client->query(service_, message.payload, done, options);
+    if (message->is_query)
+      session_->client->query(service_, message->payload, done, options);
     else
-      session_->client->submit(service_, message.payload, done, options);
+      session_->client->submit(service_, message->payload, done, options);
   } catch (const raftcs::Error& error) {
     const std::string text(error.text());
     on_reply({.status = error.status(), .outcome = error.outcome(), .text = text});

@@ -41,7 +41,6 @@ class Subscription final : public EventSource, public std::enable_shared_from_th
   void end_session();
   void start_session_later();
   void ask();
-  void send(const Message& message);
   void on_reply(const Reply& reply);
   void on_event(const raftcs::Event& event);
   void tell();

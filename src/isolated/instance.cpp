@@ -75,12 +75,11 @@ Status Instance::start_at(uint32_t apply_version) {
   uint32_t calls = 0;
   for (const wire::ProgramType& type : std::get<wire::ProgramHello>(hello.message).types)
     calls |= type.calls;
-  knows_level_ = (calls & wire::kHasLevel) != 0;
   wire::ProgramCreate message{about_.type, service_, apply_version, {}, settings_in(host_)};
   if (!message.settings.empty() && (calls & wire::kHasSettings) == 0) {
     message.settings.clear();
     warn("the settings services." + service_ +
-         ".* are not used: they need a type in C or C++, and a raftcs-plugin-host of this release");
+         ".* are not used: they need a type in C or C++");
   }
   if (home_ != nullptr) {
     program_->activity()->continue_totals_from(*home_->activity);
@@ -209,15 +208,9 @@ raftcs_status_t Instance::change(const wire::ProgramMessage& call, const raftcs_
   return finish(complete([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink, true);
 }
 
-// A process starts with the rules of the lower levels. Release 0.8 does not know the message, and
-// would count files differently from the other members.
+// A process starts with the rules of the lower levels.
 raftcs_status_t Instance::set_level(uint32_t level) {
   if (level < rsm::kLevelFileCount) return RAFTCS_OK;
-  if (program_ != nullptr && !knows_level_)
-    return fail_call({RAFTCS_ERR_VERSION_MISMATCH,
-                      launch_.host + " is too old for state files at feature level " +
-                          std::to_string(level) +
-                          ". Upgrade that program and its libraftcs, and restart the node"});
   return change(level_.emplace(wire::ProgramLevel{level}), nullptr);
 }
 

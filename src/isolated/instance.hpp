@@ -107,7 +107,6 @@ class Instance {
                                          const std::vector<wire::ProgramState>& files);
 
   const rsm::SetLevel set_level_ = [this](uint32_t level) { return set_level(level); };
-  bool knows_level_ = false;  // of the running process: its program may have been replaced
   const About about_;
   const std::string service_;
   const raftcs_host_t* const host_;

@@ -509,11 +509,8 @@ Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
   return send_trial(out.take(), then);
 }
 
-// A plugin of release 0.9 cannot read the hash, so it gets all steps too.
 bool Protocol::needs_all_steps(const Answer& answer) const {
-  return answer.status == RAFTCS_OK && known_ != 0 &&
-         (answer.app_code == kForgotten ||
-          (answer.app_code == kMalformed && transaction_->lock != Lock::kLarge));
+  return answer.status == RAFTCS_OK && known_ != 0 && answer.app_code == kForgotten;
 }
 
 Turn Protocol::tried(const Answer& answer) {

@@ -3,8 +3,7 @@
 //   service 0x00 user      and then the idempotency key, if any (command_name.hpp)
 //
 // A gateway passes on its users' payloads and service names, so neither may be able to name a user.
-// No service name of the C API can contain this mark. A server of release 0.5 sees an unknown
-// service, so the call never runs without its user.
+// No service name of the C API can contain this mark.
 #pragma once
 
 #include <optional>
@@ -14,8 +13,7 @@
 namespace raftcs::wire {
 
 constexpr char kUserMark = '\0';
-// Takes the place of the user in a call that must not reach a table service. It is no valid name,
-// so a server before release 0.10 refuses the call.
+// Takes the place of the user in a call that must not reach a table service. It is no valid name.
 constexpr std::string_view kNoTablesUser = "\177no tables";
 
 inline std::string join_user(std::string_view service, std::string_view user) {

@@ -22,7 +22,7 @@ struct TypeOffer {
   uint32_t min = 0, max = 0;
   bool replaced = false;  // the plugin file was replaced by one that is not loaded
   std::string plugin{};   // the plugin's version, if it names a library (plugin/library.hpp)
-  std::optional<uint32_t> capabilities{};  // their checksum; release 0.9 reports none
+  std::optional<uint32_t> capabilities{};  // their checksum, if the member has the type
   bool operator==(const TypeOffer&) const = default;
 };
 struct PeerOffers {

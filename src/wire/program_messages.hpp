@@ -37,7 +37,7 @@ enum ProgramCalls : uint32_t {  // optional functions that a type has
   kHasBeside = 64,
   kHasStreams = 128,  // knows unix:// addresses
   kHasQueries = 256,
-  kHasLevel = 512,      // knows ProgramLevel
+  kHasLevel = 512,      // knows ProgramLevel; a node of release 0.10 requires it
   kHasSettings = 1024,  // passes ProgramCreate::settings on
 };
 

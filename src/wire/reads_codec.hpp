@@ -1,8 +1,7 @@
 // reads_codec.hpp: frames by which a member asks the leader for a read index.
 //
 // A frame of its own, of type kPeerReadsType: the envelope of all peer frames (codec.hpp), then
-// [answers, number, index]. A member of release 0.9 asks only a leader that offers kReadsOffer
-// (offers_codec.hpp).
+// [answers, number, index].
 #pragma once
 
 #include "wire/codec.hpp"
@@ -10,7 +9,6 @@
 namespace raftcs::wire {
 
 constexpr uint32_t kPeerReadsType = 6;
-constexpr const char* kReadsOffer = "raftcs.reads";
 
 struct PeerRead {
   bool answers = false;  // true in a reply, false in a request

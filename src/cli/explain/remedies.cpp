@@ -95,13 +95,6 @@ std::string host_name_of(const std::string& endpoint) {
   return address.substr(0, address.rfind(':'));
 }
 
-// A server of release 0.9 reports no cause. Without this one, a lost majority would be taken for a
-// network fault.
-bool reports_other_disk_as_text(const NodeFault& fault) {
-  return fault.kind == "standing" && fault.cause.empty() &&
-         fault.text.find("is known with another disk") != std::string::npos;
-}
-
 }  // namespace
 
 std::vector<NodeFault> faults_of(const NodeAnswer& node) {
@@ -117,10 +110,7 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
                         .service = field_or<std::string>(each, "service", ""),
                         .is_resource_limit = field_or(each, "resource_limit", false),
                         .cause = field_or<std::string>(each, "cause", "")});
-    for (NodeFault& fault : faults) {
-      fault.is_of_index = is_caused_by_index(node, fault);
-      if (reports_other_disk_as_text(fault)) fault.cause = kOtherDisk;
-    }
+    for (NodeFault& fault : faults) fault.is_of_index = is_caused_by_index(node, fault);
     std::reverse(faults.begin(), faults.end());
     std::stable_sort(faults.begin(), faults.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });

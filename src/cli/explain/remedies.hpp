@@ -18,7 +18,7 @@ struct NodeFault {
   std::string service{};  // that has the fault, if any
   bool is_of_index = false;
   bool is_resource_limit = false;
-  std::string cause{};  // tells faults of one kind apart; servers of 0.9 leave it empty
+  std::string cause{};  // tells faults of one kind apart
 };
 // Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);

@@ -119,8 +119,8 @@ std::string why_plugin_is_outdated(const Json& service) {
       outdated.push_back("member " + cell_of(member.at("id")));
   if (outdated.empty()) return {};
   return "service " + cell_of(service.at("name")) + " cannot run version " +
-         std::to_string(version) + ", because its plugin file or raftcs-plugin-host is of an " +
-         "earlier release on " + join(outdated, " and ") +
+         std::to_string(version) + ", because its plugin file is of an earlier release on " +
+         join(outdated, " and ") +
          ". Replace it and restart there, and repeat this command";
 }
 

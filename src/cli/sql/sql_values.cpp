@@ -96,7 +96,6 @@ Json effects_of(SqlService& service, const std::vector<std::string>& readings) {
   try {
     return service.unpacked(service.send(query, false), 0, readings.size());
   } catch (const SqlRefusal& refusal) {
-    if (refusal.why() == SqlRefusal::kMalformed) return Json::array();  // the plugin of 0.9
     if (refusal.why() != SqlRefusal::kTooMuchWork) throw;
     throw Failure(kUsage, std::string("a value can be text or a number, and trying both exceeds "
                                       "the limits of a query") +

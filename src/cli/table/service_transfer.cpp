@@ -214,12 +214,8 @@ class ServiceImport {
     const Json quota = parse_reply(session.admin({}, "table_quota", "{}"), "service import");
     if (quota.at("enforced") == false) return UINT64_MAX;
     const auto quota_bytes = quota.at("quota_bytes").get<uint64_t>();
-    // A leader of release 0.9 reports no "key_bytes", and gives imported keys no room of their own.
     const uint64_t limit_bytes =
-        quota_bytes +
-        (quota.contains("key_bytes")
-             ? std::min(quota.at("key_bytes").get<uint64_t>() + key_bytes, quota_bytes / 2)
-             : 0);
+        quota_bytes + std::min(quota.at("key_bytes").get<uint64_t>() + key_bytes, quota_bytes / 2);
     return limit_bytes - std::min(limit_bytes, quota.at("used_bytes").get<uint64_t>());
   }
 

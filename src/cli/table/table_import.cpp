@@ -5,7 +5,6 @@
 // reported.
 #include <unistd.h>
 
-#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <deque>
@@ -126,15 +125,7 @@ void advance_index(TableClient& client, const TableTransfer& transfer) {
     client.command("advance", {msgpack_of_json(number), msgpack_of_json(transfer.is_dry_run)});
   };
   if (transfer.used_index) return advance(*transfer.used_index);
-  if (!transfer.format.key_fields.empty()) return;
-  try {
-    advance(nullptr);
-  } catch (const TableRefusal& refusal) {
-    if (refusal.status != RAFTCS_ERR_MALFORMED) throw;
-    // A leader of release 0.9 needs a number, and refuses one that is ahead of its own clock.
-    const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
-    advance(std::chrono::floor<std::chrono::milliseconds>(since_1970).count() * 1000);
-  }
+  if (transfer.format.key_fields.empty()) advance(nullptr);
 }
 
 // Does everything that precedes the first stored row.

@@ -72,7 +72,7 @@ Status Access::to_omit_user(const CurveKey& key) {
   if (grant == nullptr || !grant->has(config::Role::vouch)) return {};
   return refuse(grant,
                 "call a table service without naming a user (start raftcs-gateway with --tokens, "
-                "and before release 0.10 with --vouch, or use a key without that role)");
+                "or use a key without that role)");
 }
 
 Status Access::refuse(const config::Grant* grant, const std::string& what) {

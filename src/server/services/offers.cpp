@@ -13,7 +13,6 @@
 #include "base/crc32c.hpp"
 #include "raft/membership.hpp"
 #include "server/services/address_space.hpp"
-#include "wire/reads_codec.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -115,8 +114,6 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
     if (is_complete(round->second, node_.now)) end(o.round, node_.now);
     return;
   }
-  if (asks_only_for(o, wire::kReadsOffer))  // followers of release 0.9 ask before they read
-    return send(e.from, {true, o.round, {{wire::kReadsOffer, 1, 1, false, {}}}});
   // A witness has no apply thread. That of a voter may be busy, while a leader below the lowest
   // feature level waits for this reply before it serves. A stalled learner must stay silent,
   // because the reply lets it become a voter.

@@ -317,8 +317,7 @@ nlohmann::json Deployer::to_json() {
     all["unprotected"] = "no two voters have the same file. Build it once, and copy it";
   if (record.protection == tables::Protection::unidentified)
     all["unprotected"] =
-        "the code loads other files or uses its own path, has the binding of release 0.5, is "
-        "embedded without "
+        "the code loads other files or uses its own path, is embedded without "
         "plugins.build_id, or plugins.protect_deployments is false";
   return all;
 }

@@ -213,7 +213,7 @@ TEST_F(SqlSteps, OnlyTheTrialWhoseReplyTheClientHasIsContinued) {
     db.apply_version = version;
     go_on(read, 0);
     EXPECT_EQ(go_on(read, 1).substr(0, 4), "[[[[");
-    EXPECT_EQ(shown(db.query(packed("try", read, "mine", 2))), "7 []") << "a client of 0.9";
+    EXPECT_EQ(shown(db.query(packed("try", read, "mine", 2))), "7 []") << "without the hash";
   }
   for (const Steps& steps : {read, refused}) {
     const std::string query = packed("try", steps, "mine", 0, last_exchanges["mine"]);

@@ -453,7 +453,7 @@ TEST(Sql, ALargeResultCanBeginWithAShortPart) {  // kSmallRowsMax, kSmallBytesMa
   EXPECT_EQ(Page(db, "select 1 from t limit 2000").rows, 2'000u);
   EXPECT_EQ(Page(db, "select 1 from t").rows, 10u);
   EXPECT_EQ(Page(db, "select zeroblob(100000) from t").rows, 1u);
-  EXPECT_EQ(Page(db, all, "\xc0").rows, 20'000u) << "a client of 0.9";
+  EXPECT_EQ(Page(db, all, "\xc0").rows, 20'000u) << "a client that asks for no short part";
 
   // Without the view, the result continues if it would begin with the same rows now.
   const Page first = Page(db, all), sorted = Page(db, all + " order by a desc");

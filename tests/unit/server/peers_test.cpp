@@ -118,17 +118,5 @@ TEST_F(Peers, OnlySoManyQuestionsForOffersWait) {  // kAskersMax
   EXPECT_EQ(asked, 1024);
 }
 
-// A follower of release 0.9 serves no linearizable query until the leader has offered reads.
-TEST_F(Peers, TheOfferOfReadIndexesIsAnsweredAtOnce) {
-  wire::PeerEnvelope envelope{uuid(9), NodeId(2), NodeId(1), uuid(2)};
-  node_->peer_frame(wire::encode_peer_offers(envelope, {false, 7, {{wire::kReadsOffer}}}), now_);
-  std::swap(envelope.from, envelope.to);
-  envelope.incarnation = uuid(1);
-  const Bytes answer = wire::encode_peer_offers(envelope, {true, 7, {{wire::kReadsOffer, 1, 1}}});
-  const server::NodeEffects effects = node_->take_effects(now_);
-  EXPECT_TRUE(std::ranges::any_of(
-      effects.peer_frames, [&](const auto& sent) { return sent.frame.view() == answer.view(); }));
-}
-
 }  // namespace
 }  // namespace raftcs::test::TEST_FILE

@@ -237,29 +237,27 @@ TEST_F(Talk, AReadOnlyTransactionSendsNoCommit) {
 
 TEST_F(Talk, AMemberThatKeepsTheStepsGetsTheNewOnesOnly) {
   const std::string large = "insert into t values ('" + std::string(5000, 'x') + "')";
-  for (const int32_t app_code : {kForgotten, kMalformed}) {  // the second from a plugin of 0.9
-    run("begin");
-    const std::string query = run(large).data.str();
-    Message out;
-    const Bytes result = empty_result(out.array(1).array(2), 1, 1).blob("columns.").take();
-    reply(result);
-    uint64_t hash = 0xcbf29ce484222325;
-    for (const char byte : query + result.str())
-      hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
-    const Bytes next = run("select 1").data;
-    EXPECT_TRUE(shown(next).starts_with("['try',[['select 1',[],5,"));
-    EXPECT_NE(shown(next).find("nil]],[<me>,1,"), std::string::npos);
-    EXPECT_TRUE(next.view().ends_with(
-        Message().flag(false).number(static_cast<int64_t>(hash)).take().view()));
-    const Turn again = reply(app_code, [](Message& refusal) { refusal.array(0); });
-    EXPECT_EQ(again.next, RAFTCS_SQL_NEXT_QUERY);
-    EXPECT_TRUE(shown(again.data).starts_with("['try',[['" + large + "',[],5,"));
-    EXPECT_NE(shown(again.data).find("nil]],[<me>,0,"), std::string::npos);
-    tried(1);
-    EXPECT_EQ(shown(run("select 2").data).find("xxx"), std::string::npos);
-    tried(1);
-    run("rollback");
-  }
+  run("begin");
+  const std::string query = run(large).data.str();
+  Message out;
+  const Bytes result = empty_result(out.array(1).array(2), 1, 1).blob("columns.").take();
+  reply(result);
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const char byte : query + result.str())
+    hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+  const Bytes next = run("select 1").data;
+  EXPECT_TRUE(shown(next).starts_with("['try',[['select 1',[],5,"));
+  EXPECT_NE(shown(next).find("nil]],[<me>,1,"), std::string::npos);
+  EXPECT_TRUE(next.view().ends_with(
+      Message().flag(false).number(static_cast<int64_t>(hash)).take().view()));
+  const Turn again = reply(kForgotten, [](Message& refusal) { refusal.array(0); });
+  EXPECT_EQ(again.next, RAFTCS_SQL_NEXT_QUERY);
+  EXPECT_TRUE(shown(again.data).starts_with("['try',[['" + large + "',[],5,"));
+  EXPECT_NE(shown(again.data).find("nil]],[<me>,0,"), std::string::npos);
+  tried(1);
+  EXPECT_EQ(shown(run("select 2").data).find("xxx"), std::string::npos);
+  tried(1);
+  run("rollback");
 }
 
 TEST_F(Talk, EachMissInARowDoublesThePauseUntilTheNextContinuation) {

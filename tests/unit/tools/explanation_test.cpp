@@ -121,15 +121,6 @@ TEST(Explanation, ForcesANewClusterOnlyIfAMajorityHasLostItsData) {
   EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "systemctl start raftcs-server");
 }
 
-TEST(Explanation, RecognisesALostMajorityOfServersThatReportNoCause) {  // as in release 0.9
-  auto nodes = cluster();
-  for (NodeAnswer& node : nodes)
-    node.status.update({{"role", "follower"}, {"leader", 0}, {"quorum", false}});
-  trouble(nodes[0], "standing", 2, "member 1 is known with another disk");
-  trouble(nodes[1], "standing", 2, "member 2 is known with another disk");
-  EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "raftcs force-new-cluster --data DIR");
-}
-
 TEST(Explanation, ReportsTooFewVoters) {
   auto nodes = cluster();
   silence(nodes[0]);
@@ -279,7 +270,7 @@ TEST(Explanation, ReportsHaltedAndStalledStateMachines) {
   EXPECT_EQ(why_member_lags(facts_of(went_back), 3).command,
             "apt install raftcs-server  # or the plugin: the version that the others run");
 
-  auto without_cause = cluster();  // as a server of 0.9 reports it
+  auto without_cause = cluster();
   trouble(without_cause[2], "halted", 2, "upgrade this node");
   EXPECT_EQ(why_member_lags(facts_of(without_cause), 3).command.find("PLUGIN"), std::string::npos);
 }

@@ -1,4 +1,4 @@
-// handicap_test.cpp: handicaps keep the numbers that members of 0.9 send and read.
+// handicap_test.cpp: handicaps keep the numbers that members of 0.10 send and read.
 #include <gtest/gtest.h>
 
 #include <utility>

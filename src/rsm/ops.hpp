@@ -195,7 +195,6 @@ constexpr uint32_t kLevelKeyRetention = 8;  // see kKeysScarcePercent
 constexpr uint32_t kLevelDeployments = 8;  // recorded deployments, and schemas that also shrink
 constexpr uint32_t kLevelImports = 8;      // of whole table services
 constexpr uint32_t kLevelPausedTimers = 8;
-constexpr uint32_t kLevelIndexes = 8;
 constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
 constexpr uint32_t kLevelPermissions = 9;  // NoteWriter
 constexpr uint32_t kLevelDeadlines = 9;    // every member sheds late calls

@@ -136,7 +136,7 @@ bool MemberCode::waits_for_indexes(const tables::Code& code) const {
 
 MemberCode::Assessment MemberCode::assess(const tables::Code& code) const {
   const store::Tree tree = applied_->tree();
-  if (const Status fit = tables::deployment_writes(tree, code.definition, limits_, level_).status();
+  if (const Status fit = tables::deployment_writes(tree, code.definition, limits_).status();
       !fit.is_ok())
     return {Verdict::refused, code.label + " does not fit the stored schema: " + fit.text()};
   if (const std::string refusal = index_refusal(code); !refusal.empty())

@@ -315,7 +315,7 @@ class DeploymentPlanner {
         record_.accepted != declarations_id(code.definition))
       record_.accepted.clear();
     if (const auto schema =
-            deployment_writes(applied_, code.definition, small, rsm::kLevelMax,
+            deployment_writes(applied_, code.definition, small,
                               is_stand_in ? Occasion::running : Occasion::activation))
       writes_.raw(schema->data(), schema->size());
     else if (!review.row_hazards.empty())  // they remain until the schema follows

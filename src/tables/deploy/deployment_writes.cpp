@@ -5,26 +5,14 @@
 
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/index_catalog.hpp"
-#include "tables/rows/scheduled_calls.hpp"
 #include "tables/schema/schema.hpp"
-#include "tables/schema/stored_schema.hpp"
 
 namespace raftcs::tables {
 
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits, uint32_t cluster_level, Occasion occasion) {
+                                const Limits& limits, Occasion occasion) {
   const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
   RCS_ASSIGN(schema, bind(stored, &definition, limits.transaction_bytes));
-  RCS_TRY(check_schema_level(stored, schema, cluster_level));
-  if (!definition.indexes.empty() && cluster_level < rsm::kLevelIndexes)
-    return {RAFTCS_ERR_UNSUPPORTED, "an index needs cluster feature level " +
-                                        std::to_string(rsm::kLevelIndexes) +
-                                        ". Upgrade all members, and run 'raftcs level raise'"};
-  if (cluster_level < kLevelTasks &&
-      std::ranges::count(definition.methods, Method::Kind::task, &Method::kind) > 0)
-    return {
-        RAFTCS_ERR_UNSUPPORTED,
-        "a task needs cluster feature level 9. Upgrade all members, and run 'raftcs level raise'"};
   ByteWriter writes;
   if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
   IndexCatalog indexes = IndexCatalog::of(applied);

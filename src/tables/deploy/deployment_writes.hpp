@@ -11,7 +11,6 @@ namespace raftcs::tables {
 enum class Occasion : uint8_t { running, activation };
 // The writes that must be applied before this code runs, or why it cannot run on these tables.
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits, uint32_t cluster_level,
-                                Occasion occasion = Occasion::running);
+                                const Limits& limits, Occasion occasion = Occasion::running);
 
 }  // namespace raftcs::tables

@@ -10,7 +10,6 @@
 
 namespace raftcs::tables {
 
-constexpr uint32_t kLevelTasks = 9;
 
 // Checks the array [task, argument...], and returns its stored form.
 Result<std::string> store_call(const Definition& code, std::string_view call);

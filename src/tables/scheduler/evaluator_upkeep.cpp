@@ -24,7 +24,7 @@ constexpr uint64_t kHooksSearchedPerEvent = 64;
 Bytes Evaluator::writes_for_code(const Conditions& conditions) const {
   const store::Tree tree = tables_->tree();
   const Definition& code = code_->definition;
-  const Result<Bytes> schema = deployment_writes(tree, code, limits_, conditions.cluster_level);
+  const Result<Bytes> schema = deployment_writes(tree, code, limits_);
   RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
   if (schema && !schema->empty()) return *schema;
   Bytes writes = follow_periodic_tasks(tree, code, conditions.clocks.cluster_ms);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "rsm/ops.hpp"
 #include "tables/types/element_names.hpp"
 
 namespace raftcs::tables {
@@ -90,15 +89,5 @@ Result<std::string> write_schema(const std::vector<Table>& tables, std::string_v
 }
 
 bool is_extended_schema(std::string_view text) { return text.starts_with(kExtendedWord); }
-
-Status check_schema_level(std::string_view before, std::string_view after, uint32_t cluster_level) {
-  if (cluster_level >= rsm::kLevelDeployments || is_extended_schema(before) ||
-      !is_extended_schema(after))
-    return Status::ok();
-  return {RAFTCS_ERR_UNSUPPORTED,
-          "renaming a table, or dropping a table or a field, needs cluster feature level " +
-              std::to_string(rsm::kLevelDeployments) +
-              ". Upgrade all members, and run 'raftcs level raise'"};
-}
 
 }  // namespace raftcs::tables

@@ -20,7 +20,5 @@ Result<std::string> write_schema(const std::vector<Table>& tables, std::string_v
                                  uint64_t transaction_bytes);
 
 bool is_extended_schema(std::string_view text);
-// A follower must choose the same code as a leader of release 0.9 that keeps a low feature level.
-Status check_schema_level(std::string_view before, std::string_view after, uint32_t cluster_level);
 
 }  // namespace raftcs::tables

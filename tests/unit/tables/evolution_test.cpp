@@ -147,7 +147,7 @@ TEST(Drop, ARowThatMovesLeavesDroppedValuesBehind) {
   EXPECT_EQ(rig.get("1"), V("{n:1,a:0,b:3}"));
 }
 
-TEST(Drop, NeedsTheCodeAndTheLevel) {
+TEST(Drop, NeedsTheCode) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));
   ASSERT_TRUE(rig.deploy({"u: int -> int"}));
@@ -157,12 +157,7 @@ TEST(Drop, NeedsTheCodeAndTheLevel) {
     EXPECT_TRUE(result.writes.empty());
     return result.reply.str();
   };
-  constexpr uint32_t kLow = rsm::kLevelDeployments - 1;
   EXPECT_PRED2(has, refusal({}), "does not run the service's code");
-  const Definition renamed = parse_definition("table v was u: int -> int").value();
-  EXPECT_PRED2(has, deployment_writes(tree, renamed, {}, kLow).status().text(),
-               "raftcs level raise");
-  EXPECT_TRUE(deployment_writes(tree, renamed, {}, rsm::kLevelDeployments));
 }
 
 struct IdleCode : Code {

@@ -19,7 +19,7 @@ class Indexes : public testing::Test, public Rig {
  protected:
   void activate(std::vector<const char*> tables) {
     ASSERT_EQ(deploy(std::move(tables)).text(), "");
-    write(deployment_writes(store->tree(), code, {}, rsm::kLevelMax, Occasion::activation).value());
+    write(deployment_writes(store->tree(), code, {}, Occasion::activation).value());
   }
   void propose_code(const std::string& table, const std::string& index) {
     Definition next = parse_definition("table " + table + "\ntable " + index).value();
@@ -75,8 +75,7 @@ TEST_F(Indexes, InvalidDeclarationsSayWhy) {
     EXPECT_PRED2(has, deploy({table, index.c_str()}).text(), text);
   EXPECT_PRED2(has, deploy({"i: index t(y)", table}).text(), "tables before");
   EXPECT_PRED2(has, deploy({table, "i: index t(b)", "j: index t($key.1)"}).text(), "repeats");
-  ASSERT_TRUE(deploy({table, "i: index t(y)"}).is_ok());
-  EXPECT_EQ(deployment_writes(store->tree(), code, {}, 7).status().code(), RAFTCS_ERR_UNSUPPORTED);
+  EXPECT_TRUE(deploy({table, "i: index t(y)"}).is_ok());
 }
 
 TEST_F(Indexes, CoverKeysNestedFieldsAndTuples) {
@@ -245,7 +244,7 @@ TEST_F(Indexes, OnlyCallsThatNeedAnIndexWaitForIt) {
   EXPECT_PRED2(has, failure_of_put("3", "[a,0]"), "cannot be built");
   add("2", "[nil,0]");
   write(run_index_command(store->tree(), tool("[retry_indexes]")).writes);
-  write(deployment_writes(store->tree(), code, {}, rsm::kLevelMax).value());
+  write(deployment_writes(store->tree(), code, {}).value());
   build();
   EXPECT_EQ(keys(), V("[2,1]"));
 }

@@ -16,7 +16,7 @@ class LongScans : public testing::Test, public test::Rig {
  protected:
   void SetUp() override {
     ASSERT_EQ(deploy({"t: int -> {name: str, age: int}", "by_age: index t(age)"}).text(), "");
-    write(deployment_writes(store->tree(), code, {}, rsm::kLevelMax, Occasion::activation).value());
+    write(deployment_writes(store->tree(), code, {}, Occasion::activation).value());
     while (IndexCatalog::of(store->tree()).next_to_build() != nullptr)
       write(index_build_step(store->tree(), {}).writes);
     for (int i = 0; i < 600; ++i) change();

@@ -7,8 +7,6 @@
 #include <utility>
 
 #include "client/core.hpp"
-#include "wire/command_name.hpp"
-#include "wire/key_mismatch.hpp"
 
 namespace raftcs::client {
 namespace {
@@ -190,8 +188,6 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     return;
   }
   Event& e = fail_command(s, c->op_id, c->tag, kNone, id, m.status, m.text);
-  if (m.status == RAFTCS_ERR_MISUSE && c->service.find(wire::kNameMark) != std::string::npos)
-    e.text = wire::kKeyMismatchText;
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
   if (m.retry_after_ms == wire::kNeverAgain) s.commands.settle(id);

@@ -8,7 +8,6 @@
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/scheduler/evaluator.hpp"
-#include "wire/key_mismatch.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -105,7 +104,10 @@ wire::RequestError request_error_of(const rsm::Reply& r, wire::Channel channel) 
       break;
     case rsm::ReplyKind::name_misuse:
       error.status = RAFTCS_ERR_MISUSE;
-      error.text = wire::kKeyMismatchText;
+      error.text =
+          "this idempotency key was used for another command, or by another user. That earlier "
+          "command holds the key and may have run: resend it unchanged, or check its effect before "
+          "you use a new key";
       break;
     case rsm::ReplyKind::too_many_names:
       error.status = RAFTCS_ERR_RESOURCE_LIMIT;

@@ -10,7 +10,6 @@
 
 namespace raftcs::tables {
 
-
 // Checks the array [task, argument...], and returns its stored form.
 Result<std::string> store_call(const Definition& code, std::string_view call);
 std::string_view task_name_in(std::string_view stored);

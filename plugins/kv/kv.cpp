@@ -132,15 +132,15 @@ bool parse_number(std::string_view s, int64_t* out) {
 
 class Kv : public raftcs_sm::StateMachine {
  public:
-  static constexpr raftcs_sm::Type kType{
-      .id = "org.raftcs.kv",
-      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
-               RAFTCS_SM_EARLY_REPLIES,
-      .apply_version_max = kUniqueVersionsFrom,
-      .timers = true,
-      .host_minor_required = 7,  // hooks get the log index
-      .leaps = true,
-      .subscriptions = "watch unwatch"};
+  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.kv",
+                                         .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT |
+                                                  RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
+                                                  RAFTCS_SM_EARLY_REPLIES,
+                                         .apply_version_max = kUniqueVersionsFrom,
+                                         .timers = true,
+                                         .host_minor_required = 7,
+                                         .leaps = true,
+                                         .subscriptions = "watch unwatch"};
 
   // Most commands are puts, and those that follow each other are stored together.
   [[gnu::flatten]] void apply_batch(const raftcs_sm::CommandBatch& batch) override {
@@ -260,6 +260,7 @@ class Kv : public raftcs_sm::StateMachine {
     return running.apply_version >= 2 ? since_2_.latest : running.index;
   }
   // In earlier behaviour versions, a hook's changes have the version of the last command.
+  // Hosts pass the index from minor 7 on, which kType requires.
   void begin_hook_version(uint64_t index, uint32_t apply_version) {
     if (apply_version < kUniqueVersionsFrom) return;
     since_2_.latest = version_after(since_2_.latest, index, apply_version);

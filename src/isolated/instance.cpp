@@ -78,8 +78,7 @@ Status Instance::start_at(uint32_t apply_version) {
   wire::ProgramCreate message{about_.type, service_, apply_version, {}, settings_in(host_)};
   if (!message.settings.empty() && (calls & wire::kHasSettings) == 0) {
     message.settings.clear();
-    warn("the settings services." + service_ +
-         ".* are not used: they need a type in C or C++");
+    warn("the settings services." + service_ + ".* are not used: they need a type in C or C++");
   }
   if (home_ != nullptr) {
     program_->activity()->continue_totals_from(*home_->activity);

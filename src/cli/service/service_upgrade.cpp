@@ -120,8 +120,7 @@ std::string why_plugin_is_outdated(const Json& service) {
   if (outdated.empty()) return {};
   return "service " + cell_of(service.at("name")) + " cannot run version " +
          std::to_string(version) + ", because its plugin file is of an earlier release on " +
-         join(outdated, " and ") +
-         ". Replace it and restart there, and repeat this command";
+         join(outdated, " and ") + ". Replace it and restart there, and repeat this command";
 }
 
 Json plan_built_in_upgrade(const Context& context, const Json& service) {

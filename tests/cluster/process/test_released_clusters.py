@@ -17,7 +17,7 @@ from rig.members import Members
 import raftcs
 
 SAMPLES = ROOT / 'tests/interface/released/clusters'
-RELEASES = ('0.3', '0.4', '0.5', '0.6', '0.7', '0.8', '0.9')
+RELEASES = ('0.3', '0.4', '0.5', '0.6', '0.7', '0.8', '0.9', '0.10')
 SAMPLES_SQLITE = '3.40.1'
 LEVEL_FLOOR = 12
 NODES = (1, 2, 3)

@@ -158,10 +158,10 @@ class Mixed(unittest.TestCase):
                                         'client.session_timeout_ms': 1500}).wait_connected(60)
                 store = kv.Kv(client)
                 self.assertEqual((store.put('a', '1'), store.incr('n', 5), store.get('a')),
-                                 (7, 5, b'1'))
+                                 (9, 5, b'1'))
                 self.assertIsNone(store.get('nothing', stale=True))
                 store.watch('a')
-                self.assertEqual(store.put('a', '2'), 10)
+                self.assertEqual(store.put('a', '2'), 12)
                 watched = client.server_requests(60)
                 self.assertEqual([kv.read_change(next(watched)).value for _ in range(2)],
                                  [b'1', b'2'])

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # build-earlier.sh: builds an earlier release from git history, for the mixed-release tests and for
-# the recorders in tests/released.
+# the recorders in tests/interface/released.
 #
 #   build-earlier.sh [COMMIT]     by default the previous release, which common.sh names
 #   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) PYTHONPATH=tests \
@@ -37,15 +37,13 @@ build_release() (
   mkdir "$work/out"
   cp -a "$work"/build/{bin,plugins-out,libraftcs.so*} "$work/source/bindings/python" \
     "$work/out"
-  # A user's plugin, built with the headers of that release.
-  "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DSUM_VERSION=1 \
-    -I"$work/source/include" -o "$work/out/sum.so" "$work/source/tests/plugin/sum.cpp"
-  if [ -d "$work/source/tests/tables" ]; then
-    bank_cpp=$(find "$work/source/tests/tables" -name bank.cpp)  # the folders differ by release
-    bank_py=$(find "$work/source/tests/tables" -name bank.py)
-    "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DBANK_VERSION=1 \
-      -I"$work/source/include" -o "$work/out/bank.so" "$bank_cpp"
-    sed '/# version 2$/d' "$bank_py" >"$work/out/bank.py"
+  # Users' plugins, built with the headers of that release. Their folders differ by release.
+  plugin=("$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -I"$work/source/include")
+  source_of() { find "$work/source/tests" -path "*/$1/*" -name "$2"; }
+  "${plugin[@]}" -DSUM_VERSION=1 -o "$work/out/sum.so" "$(source_of plugin sum.cpp)"
+  if [ -n "$(source_of tables bank.py)" ]; then
+    "${plugin[@]}" -DBANK_VERSION=1 -o "$work/out/bank.so" "$(source_of tables bank.cpp)"
+    sed '/# version 2$/d' "$(source_of tables bank.py)" >"$work/out/bank.py"
   fi
   mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
 )

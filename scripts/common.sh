@@ -5,7 +5,7 @@
 # Survives a new clone. The files depend on the system's libraries, so each system has a directory.
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
-earlier_release=061ef2c8  # 0.9, the only earlier release that this one runs with
+earlier_release=6f246fdb  # 0.10, the only earlier release that this one runs with
 # The compiler and the header libraries of the packages, from conda-forge.
 package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
   msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)

@@ -20,7 +20,7 @@ export RAFTCS_BUILD_DIR=$build RAFTCS_LIBRARY=$build/libraftcs.so LD_LIBRARY_PAT
   PATH=$build/bin:$PATH PKG_CONFIG_PATH=$build/tests/bindings/cases/pkgconfig \
   PYTHONPATH=$root/bindings/python:$tree/tests PYTHONPYCACHEPREFIX=$work/pycache GOPROXY=off \
   GOFLAGS='-mod=mod -buildvcs=false' CARGO_TARGET_DIR=$work/rust CARGO_PROFILE_DEV_DEBUG=false \
-  CLASSPATH=$work/raftcs.jar:$tree/classes RAFTCS_IDIOMS=$tree/tests/tables/idioms.txt
+  CLASSPATH=$work/raftcs.jar:$tree/classes RAFTCS_IDIOMS=$tree/tests/cluster/tables/idioms.txt
 unset RAFTCS_ENDPOINTS
 flags=(-O0 -fPIC -pthread -I"$root/include" -I"$root/bindings/cpp" -L"$build" -lraftcs)
 passed=0 failed=0
@@ -113,11 +113,6 @@ cpp_examples() {
 
 test_cpp() {
   check cpp_examples cpp_examples
-  # The tests declare mistakes that were warnings then, and no longer compile.
-  sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static const bool kHasUnstoredMembers = true;/' \
-    -e 's/{{"owner", "holder"}}/{{"holder", "owner"}}/' -e 's/, "misspelt"}/}/' \
-    cpp/row_idioms.hpp cpp/harness_test.cpp
-  sed -i 's/detail::typed::is_utf8/detail::is_utf8/' cpp/proxy_test.cpp  # a private name
   for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "cpp/$file"; done
 }
 
@@ -150,9 +145,6 @@ go_seats() { cd "$examples/seats/go" || exit; go build -o seats ./plugin; seats 
 go_tests() {
   local name code=0
   cd go || exit
-  # PointersFollowPut is gone, and the model of random programs must keep the old row too.
-  sed -i -e 's/\.PointersFollowPut/.PointersKeepOldRow/' \
-    -e 's/if row == nil\( || m.PointersKeepOldRow\)\? {/if true {/' ./*_test.go
   go test -c -vet=off -o tests
   # A panic ends the program, so an outdated test would hide those after it.
   for name in $(./tests -test.list .); do limited ./tests -test.run "^$name\$" || code=1; done
@@ -164,7 +156,7 @@ test_go() { check go_seats go_seats; check go_tests go_tests; }
 test_java() {
   local java=(java -XX:+UseSerialGC -XX:TieredStopAtLevel=1)
   check java_build javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 -d "$tree/classes" java/*.java \
-    ../bindings/java/Tests.java "$examples/seats/Seats.java"
+    ../../bindings/java/Tests.java "$examples/seats/Seats.java"
   check java_seats seats "${java[@]}" Seats
   for file in java/*Test.java; do
     check "${file#*/}" limited "${java[@]}" "$(basename "$file" .java)"
@@ -204,14 +196,10 @@ if ! git cat-file -e "$earlier_release^{commit}" 2>/dev/null; then
 fi
 rm -rf "$tree"
 mkdir -p "$tree"
-git archive "$earlier_release" docs examples tests/{bindings,process,rig,tables,typed} |
+git archive "$earlier_release" docs examples tests/{bindings,cluster,rig} |
   tar -xmC "$tree" || exit
 ln -s "$root"/{bindings,include,package.json} "$tree"
-cd "$tree/tests/tables" || exit
-# The changelog lists the header and the helpers that are gone.
-sed -i 's/<raftcs_tables.hpp>/<raftcs_service.hpp>\n#include <raftcs_table_service.hpp>/' cpp/*pp
-sed -i -e '1i #include "'"$root"'/tests/cluster/tables/c/packed_int.h"' \
-  -e '/raftcs_unpack_int(txn->arguments.0.), 0)/,+3d; s/raftcs_unpack_int/unpack_int/' c/values_test.cpp
+cd "$tree/tests/cluster/tables" || exit
 for language; do "test_$language"; done
 echo "earlier programs: $passed passed, $failed failed"
 [ $failed -eq 0 ]

@@ -27,7 +27,7 @@ PLUGINS = os.path.join(BUILD, 'plugins-out')
 EARLIER_BUILD = os.environ.get('RAFTCS_EARLIER_BUILD', '')
 NO_EARLIER_BUILD = ('needs the previous release in RAFTCS_EARLIER_BUILD; scripts/build-earlier.sh '
                     'builds it if the checkout has git history')
-EARLIER_LEVEL = 11  # its highest feature level
+EARLIER_LEVEL = 12  # its highest feature level
 LAST_LINES = 8
 # A test that is ended by force takes its servers along.
 WITH_US = ['setpriv', '--pdeathsig', 'KILL'] if shutil.which('setpriv') else []

@@ -30,10 +30,6 @@ def describe(root):
         for path in root.rglob('*')}
 
 
-def contents(description):
-    return {name: digest for name, (_, digest) in description.items()}
-
-
 def put_maps_and_modes(root):
     for name in ('map', 'map.copy', 'equal-map'):
         with open(root / name, 'wb') as file:
@@ -172,26 +168,23 @@ class HolesAndModes(TreeTest):
         self.assertIn(f'map.copy is corrupt between bytes {20 * MIB} and', found.stdout)
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
-    def test_the_previous_command_line_gets_the_previous_format(self):
+    def test_the_previous_command_line_takes_a_backup(self):
         self.fill()
         self.c.call('')
-        with open(self.c.backup, 'wb') as stream:  # that release verifies no file of level 12
-            subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1],
-                            '--timeout', '60000', 'backup', '-'], check=True, stdout=stream)
-        self.assertGreater(os.path.getsize(self.c.backup), 3 * MAP_BYTES)
-        root = self.c.restore()
-        self.assertEqual(contents(describe(root)), contents(self.expected))
-        self.assert_has_holes(root)
+        subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1],
+                        '--timeout', '60000', 'backup', self.c.backup], check=True)
+        self.assertLess(os.path.getsize(self.c.backup), MAP_BYTES)
+        self.assert_is_equal(self.c.restore())
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
-    def test_the_previous_release_sends_and_receives_the_previous_format(self):
+    def test_the_previous_release_sends_and_receives_modes_and_holes(self):
         self.c = self.use(TreeCluster())
         self.c.earlier = (1, 3)
         self.c.found()
         put_maps_and_modes(self.c.directory())
-        expected = contents(describe(self.c.directory()))
-        self.assert_has_holes(self.c.join(2))
-        self.assertEqual(contents(describe(self.c.join(3))), expected)
+        self.expected = describe(self.c.directory())
+        for node in (2, 3):
+            self.assert_is_equal(self.c.join(node))
         self.assertEqual(self.c.status(2)['level'], support.EARLIER_LEVEL)
 
     def test_a_huge_map_of_a_dead_instance_is_deleted(self):

@@ -8,9 +8,20 @@ import unittest
 
 from rig import support
 from rig.suite import raftcs
+from rig.table_cluster import TableCluster, program
 
 SAMPLES = os.path.join(os.path.dirname(__file__), '../../interface/released')
 MOVING = os.path.join(support.BUILD, 'plugins-moving', 'sql_moving.so')
+# Stands in for the plugin file of a release in which counter had only behaviour version 1.
+OLD_COUNTER = '''
+    @raftcs.service('org.raftcs.counter')
+    class Service:
+        totals = raftcs.Table(str, int)
+
+        @raftcs.query
+        def size(self) -> int:
+            return len(self.totals)
+'''
 
 
 class LevelRaise(unittest.TestCase):
@@ -61,6 +72,15 @@ class LevelRaise(unittest.TestCase):
         self.assertRegex(self.cluster.cli('level', 'raise').stderr,
                          'already\nservice kv runs version 5 from entry')
         self.assertEqual(self.versions()['kv'], 5)
+
+    def test_a_raise_names_the_members_with_an_outdated_plugin(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'counter.run', program(OLD_COUNTER))
+            cluster.found()
+            cluster.wait('the service', lambda: 'counter' in cluster.cli('service', 'list').stdout)
+            refused = cluster.cli('level', 'raise')
+        self.assertEqual(refused.returncode, 1, refused.stderr)
+        self.assertRegex(refused.stderr, 'service counter cannot run version 2, [^;]* on member 1')
 
     def test_sql_is_upgraded_and_its_indexes_are_rebuilt(self):
         self.unpack('sql/version-8.tar.xz', 'sql.so')

@@ -234,25 +234,6 @@ class MixedRelease(unittest.TestCase):
                          cluster.cli('leader', 'transfer', 1).returncode == 0)
             expect_refusal()
 
-    def test_a_raise_names_the_members_with_the_earlier_plugins(self) -> None:
-        cluster = self.cluster = support.Cluster(1)
-        self.install(1, 'earlier')
-        server = cluster.servers[1]
-        server.arguments[len(support.WITH_US)] = str(BUILDS['current'] / 'bin/raftcs-server')
-        with cluster:
-            support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
-            refused = cluster.cli('level', 'raise')
-            self.assertEqual(refused.returncode, 1, refused.stderr)
-            server.stop()
-            self.install(1, 'current')
-            server.start()
-            cluster.leader()
-            upgraded = json.loads(cluster.must('-o', 'json', 'level', 'raise'))['services']
-        self.assertEqual(sorted(each['name'] for each in upgraded), ['kv', 'sql'])
-        for each in upgraded:
-            self.assertRegex(refused.stderr, f'service {each["name"]} cannot run version '
-                                             f'{each["version"]}, [^;]* on member 1')
-
 
 if __name__ == '__main__':
     if not support.EARLIER_BUILD:

@@ -83,12 +83,10 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
     if (!node_.services_changed)
       return {RAFTCS_ERR_NOT_FOUND, missing_service_text(node_, sessions_.table, m.service)};
   }
-  if (call.key != nullptr) {
-    if (call.key->name.empty() || call.key->name.size() > wire::kCommandNameBytesMax)
-      return {
-          RAFTCS_ERR_INVALID_ARGUMENT,
-          "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
-  }
+  if (call.key != nullptr &&
+      (call.key->name.empty() || call.key->name.size() > wire::kCommandNameBytesMax))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
   if (call.has_tables && !call.user.empty())
     return authorize_user(node_.access, call.connection.key, call.user);
   if (call.has_tables && !tables::is_tool_call(m.payload.view()))
@@ -189,9 +187,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
 [[gnu::always_inline]] inline std::shared_ptr<const rsm::CommandName> CommandIntake::key_of(
     const Arrival& call) const {
   const Bytes& payload = call.request.payload;
-  if (call.key == nullptr || node_.cluster_level < rsm::kLevelKeyMatching ||
-      tables::is_tool_call(payload.view()))
-    return call.key;
+  if (call.key == nullptr || tables::is_tool_call(payload.view())) return call.key;
   return call.has_tables || wire::has_map(payload) ? tables::with_fingerprint(call.key, payload)
                                                    : call.key;
 }

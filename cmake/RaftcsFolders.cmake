@@ -2,6 +2,7 @@
 # Every target gets the same warnings. The scripts make them errors only with the compilers of CI,
 # because other compilers, and -O3, give different warnings.
 set(RAFTCS_FOLDERS "")
+set(RAFTCS_HOT_TARGETS "")
 option(RAFTCS_WERROR "Warnings are errors" OFF)
 set(RAFTCS_WERROR_FLAG -Wno-error)  # for tests that run a compiler
 set(RAFTCS_JAVAC_WARNINGS -Xlint:all)
@@ -39,7 +40,7 @@ endfunction()
 
 # rcs_unity(TARGET): compiles the target in unity batches if RAFTCS_UNITY is on. Each batch parses
 # and instantiates the same templates again, so most targets are a single one.
-set(RAFTCS_UNITY_FILES 90 CACHE STRING "Sources in one compilation; fewer need less memory")
+set(RAFTCS_UNITY_FILES 120 CACHE STRING "Sources in one compilation; fewer need less memory")
 function(rcs_unity target)
   set_target_properties(${target} PROPERTIES
     UNITY_BUILD ${RAFTCS_UNITY} UNITY_BUILD_BATCH_SIZE ${RAFTCS_UNITY_FILES})
@@ -75,26 +76,34 @@ endfunction()
 
 function(rcs_folder name)
   cmake_parse_arguments(ARG "" "" "DEPS;LINK" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${name}/*.cpp)
+  list(TRANSFORM ARG_DEPS PREPEND rcs_)
+  rcs_sources(${name} hot cold)
   set(target rcs_${name})
-  if(sources)
-    add_library(${target} STATIC ${sources})
-    rcs_unity(${target})
-    rcs_fix_batches(${target})
-    set(RAFTCS_FOLDERS ${RAFTCS_FOLDERS} ${target} PARENT_SCOPE)
-    set(scope PUBLIC)
-    target_link_libraries(${target} PRIVATE rcs_flags)
+  set(parts ${target})
+  if(cold)
+    add_library(${target} STATIC ${cold})
+    rcs_cold(${target})
   else()
-    add_library(${target} INTERFACE)
-    set(scope INTERFACE)
+    add_library(${target} STATIC ${hot})
+    list(APPEND RAFTCS_HOT_TARGETS ${target})
   endif()
-  target_include_directories(${target} ${scope} ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
-  foreach(dep ${ARG_DEPS})
-    target_link_libraries(${target} ${scope} rcs_${dep})
+  # A unity batch has the options of its target. The objects of another target come first in the
+  # archive.
+  if(hot AND cold)
+    add_library(${target}_hot OBJECT ${hot})
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_hot>)
+    list(APPEND RAFTCS_HOT_TARGETS ${target}_hot)
+    list(APPEND parts ${target}_hot)
+  endif()
+  foreach(part ${parts})
+    rcs_unity(${part})
+    rcs_fix_batches(${part})
+    target_include_directories(${part}
+      PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
+    target_link_libraries(${part} PRIVATE rcs_flags PUBLIC ${ARG_DEPS} ${ARG_LINK})
   endforeach()
-  if(ARG_LINK)
-    target_link_libraries(${target} ${scope} ${ARG_LINK})
-  endif()
+  list(APPEND RAFTCS_FOLDERS ${target})
+  return(PROPAGATE RAFTCS_FOLDERS RAFTCS_HOT_TARGETS)
 endfunction()
 
 add_compile_definitions(MSGPACK_NO_BOOST)  # msgpack-cxx without its Boost parts

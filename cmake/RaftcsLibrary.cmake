@@ -53,8 +53,12 @@ function(rcs_static target from)
   set(object ${PROJECT_BINARY_DIR}/${target}.o)
   set(localize ${PROJECT_SOURCE_DIR}/cmake/RaftcsLocalize.cmake)
   list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE archives)
+  set(hot "")  # first, as in rcs_link_hot_first
+  if(ARGN)
+    list(TRANSFORM RAFTCS_HOT_TARGETS REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARIABLE hot)
+  endif()
   add_custom_command(OUTPUT ${object}
-    COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:${from}>
+    COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:${from}> ${hot}
       -Wl,--force-group-allocation -Wl,--start-group ${archives} -Wl,--end-group
     COMMAND ${CMAKE_COMMAND} -DOBJECT=${object} -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY}
       -DOBJCOPY_FLAGS=$<$<NOT:$<CONFIG:Debug>>:--strip-unneeded> -P ${localize}
@@ -79,10 +83,10 @@ function(rcs_name name shared static)
 endfunction()
 
 file(GLOB capi_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/capi/*.cpp)
-add_library(raftcs SHARED ${capi_sources})
+target_sources(raftcs PRIVATE ${capi_sources})
 rcs_shared(raftcs)
-target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
-  $<BUILD_INTERFACE:rcs_server> $<BUILD_INTERFACE:rcs_client> $<BUILD_INTERFACE:rcs_sql> $<BUILD_INTERFACE:rcs_replay>)
+rcs_link_hot_first(raftcs)
+target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_replay>)
 
 # The client's sources come from the folders that it shares with the server, without the server-only
 # files. They keep the unity groups of rcs_fix_batches: a source has one group for all its targets.

@@ -116,6 +116,15 @@ plugins=$work/plugins
 install -D -m 755 "$build/plugins-out/kv.so" "$plugins/kv.so" || fail "copying the kv plugin"
 say "binaries in $bin, data in $work"
 
+# The next steps mostly wait, so both versions of the table service are compiled meanwhile.
+build_plugin() {
+  nice c++ -std=c++23 -O1 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs \
+    -DFOLDS_CASE="$2" -o "$work/$1.so" examples/word_count.cpp >"$work/$1.log" 2>&1 &
+  pid_of[$1]=$!
+}
+build_plugin first false
+build_plugin second true
+
 step "a single node, from an empty directory"
 start one --id 1 --data "$work/one" --client-listen tcp://127.0.0.1:0 \
   --peer-listen tcp://127.0.0.1:0
@@ -226,13 +235,11 @@ raftcs status --converged || fail "the nodes did not reach one state"
 say "equal state hash at equal index on all three"
 
 step "building a table service, examples/word_count.cpp, and adding it to the running cluster"
-build_plugin() {
-  c++ -std=c++23 -O1 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs -DFOLDS_CASE="$2" \
-    -o "$work/$1" examples/word_count.cpp && chmod 755 "$work/$1"  # never world-writable
-}
-build_plugin second.so true &
-compiler=$!
-build_plugin first.so false && wait $compiler || fail "compiling the plugin"
+for version in first second; do
+  wait "${pid_of[$version]}" || fail "compiling the plugin"
+  unset "pid_of[$version]"
+  chmod 755 "$work/$version.so"  # never world-writable
+done
 mv "$work/first.so" "$plugins/word_count.so" || fail "installing the plugin"
 raftcs service create words org.example.wordcount || fail "service create"
 raftcs service list || fail "service list"

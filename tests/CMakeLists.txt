@@ -31,14 +31,6 @@ function(rcs_compile_quickly target)
   endif()
 endfunction()
 
-# rcs_link_first(TARGET LIBRARY): the linker keeps the first copy of each template and inline
-# function. That must be the library's optimised copy, not the one in the tests' objects.
-function(rcs_link_first target library)
-  target_link_libraries(${target} PRIVATE ${library})
-  target_link_options(${target} PRIVATE
-    LINKER:--whole-archive,$<TARGET_FILE:${library}>,--no-whole-archive)
-endfunction()
-
 # rcs_precompile_gtest(SOURCE...): for those of the sources that are compiled alone. Batches do
 # without it: they parse GoogleTest once anyway, and ccache could not share them between checkouts.
 set(gtest_pch ${CMAKE_CURRENT_BINARY_DIR}/gtest.pch)

@@ -21,6 +21,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_unity(rcs_sim)
   add_executable(raftcs-sim sim_main.cpp)
   target_link_libraries(raftcs-sim PRIVATE rcs_sim)
+  rcs_link_hot_first(raftcs-sim)
   # Plugin authors use the simulator too (--plugin), so it is installed, and built even without
   # tests.
   if(RAFTCS_INSTALL)

@@ -4,6 +4,7 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   add_executable(costs costs.cpp allocations.cpp table_workers.cpp ../tables.cpp)
   target_include_directories(costs PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(costs PRIVATE rcs_flags rcs_client rcs_plugin rcs_node_harness)
+  rcs_link_hot_first(costs)
   target_compile_definitions(costs PRIVATE RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")
   add_dependencies(costs kv raftcs-plugin-host)
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py

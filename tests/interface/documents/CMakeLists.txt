@@ -14,6 +14,9 @@ endforeach()
 add_test(NAME documents_installed_links
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_installed_links.py)
 set_tests_properties(documents_installed_links PROPERTIES TIMEOUT 600 LABELS documents)
+add_test(NAME documents_compile_examples
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/compile_examples.py)
+set_tests_properties(documents_compile_examples PROPERTIES TIMEOUT 600 LABELS documents)
 find_program(RAFTCS_DOXYGEN doxygen)
 if(RAFTCS_DOXYGEN)
   add_test(NAME documents_c_reference

@@ -5,6 +5,8 @@
 #
 #   slow        the tests with the label "release"
 #   sanitizers  ASan and UBSan also on plugins, services in C and the longest unit tests
+#   threads     TSan on the network layer and the C API
+#   tidy        clang-tidy also on the files that CI has left out as unchanged
 #   programs    the examples and service tests of the previous release, with the present bindings
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
 #   memory      nearly full members survive in memory cgroups; needs root or systemd
@@ -21,7 +23,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers programs procedures memory mutants soak volume
+all_stages=(slow sanitizers threads tidy programs procedures memory mutants soak volume
   sql-suites packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
@@ -30,6 +32,8 @@ run_stage() {
   case $1 in
     slow) build && scripts/test.sh --stage release-test ;;
     sanitizers) build && scripts/test.sh --stage asan-all ;;
+    threads) scripts/test.sh --stage full-deps,tsan-build,tsan-test,tsan-capi-test ;;
+    tidy) scripts/deps.sh full && python3 -B tests/lint/lint.py cpp ;;
     programs) build && scripts/earlier-programs.sh ;;
     procedures)
       local latest

@@ -6,9 +6,9 @@ cd "$(dirname "$0")/.." || exit
 
 default_stages=(deps build test)
 full_stages=(full-deps full-build earlier-build full-test)
-sanitizer_stages=(asan-build asan-test tsan-build tsan-test tsan-capi-test)
+sanitizer_stages=(asan-build asan-test)
 all_stages=("${default_stages[@]}" "${full_stages[@]}" "${sanitizer_stages[@]}")
-release_stages=(release-test asan-all)  # for release-check.sh
+release_stages=(release-test asan-all tsan-build tsan-test tsan-capi-test)  # for release-check.sh
 
 usage() {
   cat <<EOF
@@ -105,11 +105,11 @@ build_tsan() {
     compile build/tsan -k 0 unit_net capi_{client,server,direct_read}_test kv
 }
 
-# Builds the sanitizers' trees at idle priority, in the processor time that the tests leave. Errors
-# are not shown here: each tree's own stage runs the build again and reports them.
+# Builds the ASan tree at idle priority, in the processor time that the tests leave. Errors are not
+# shown here: the tree's own stage runs the build again and reports them.
 build_ahead() {
-  [[ ${stages[*]} == *full-test*asan-build*tsan-build* ]] || return 0
-  { chrt --idle --pid 0 "$BASHPID" && build_asan && build_tsan; } >/dev/null 2>&1 &
+  [[ ${stages[*]} == *full-test*asan-build* ]] || return 0
+  { chrt --idle --pid 0 "$BASHPID" && build_asan; } >/dev/null 2>&1 &
 }
 
 # needs STAGE: fails if that build has failed in this run, since old binaries would be tested.

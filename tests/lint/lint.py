@@ -2,6 +2,7 @@
 """lint.py: the usual linters, on files that are newer than those in older_files.txt.
 
     lint.py cpp [ROOT]      clang-format and clang-tidy
+    lint.py cpp ROOT --tidy-changed        likewise, but clang-tidy reads only changed files
     lint.py python [ROOT]   flake8; mypy on the binding and on tools that have annotations
     lint.py shell [ROOT]    shellcheck
     lint.py KIND ROOT [--format] FILE...   only these files; --format runs clang-format -i first
@@ -18,6 +19,7 @@ import subprocess
 import sys
 import tempfile
 
+from changes import changed_files
 from receipts import Receipt
 
 # Data: sources of earlier releases, kept as they were.
@@ -117,7 +119,11 @@ def main(stack):
     endings = {'cpp': CPP, 'python': ('.py',), 'shell': ('.sh',)}[kind]
     new = newer(root, endings)
     typed = TYPED
-    if chosen := sys.argv[3:]:
+    chosen = sys.argv[3:]
+    changed = None
+    if chosen == ['--tidy-changed']:
+        chosen, changed = [], changed_files(root)
+    if chosen:
         new = [path for path in new if path in chosen]
         typed = [folder for folder in TYPED if any(path.startswith(folder) for path in chosen)]
     print(f'{kind}: {len(new)} files', flush=True)
@@ -127,7 +133,9 @@ def main(stack):
     if kind == 'cpp' and new:
         commands = [['clang-format-22', '--dry-run', '--Werror', *new]]
         tidied = [path for path in new
-                  if path.endswith(('.c', '.cpp')) and not path.startswith(UNTIDIED)]
+                  if path.endswith(('.c', '.cpp')) and not path.startswith(UNTIDIED)
+                  and (changed is None or path in changed)]
+        print(f'clang-tidy: {len(tidied)} files', flush=True)
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         groups = sorted(together(tidied), key=len, reverse=True)
         no_main_file = '--checks=' + ','.join('-' + name for name in OF_MAIN_FILE if name[0] != '-')

@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
-"""summary.py: prints the failures, skips and stage times of scripts/test.sh, then the totals.
+"""summary.py: prints the times, failures and skips of scripts/test.sh, then the totals.
 
     summary.py DIRECTORY STAGE...
 
 Reads STAGE.status (exit code and seconds) and, if present, STAGE.xml (ctest's JUnit report) and
-STAGE.failures (one per line). Exits with 1 if anything failed.
+STAGE.failures (one per line). Sorts each report by time. Exits with 1 if anything failed.
 """
+import collections
 import dataclasses
 import pathlib
 import re
 import sys
+import textwrap
 from xml.etree import ElementTree
 
 OUTPUTS_MAX = 5
@@ -33,6 +35,27 @@ def skipped_cases(output: str) -> list[tuple[str, str]]:
     return cases + [('(unnamed case)', NO_REASON)] * (count - len(cases))
 
 
+def seconds_of(test: ElementTree.Element) -> float:
+    return float(test.get('time', 0))
+
+
+def suite_of(test: ElementTree.Element) -> str:
+    """ctest runs each case of a GoogleTest program as a test, whose label names the program."""
+    labels = test.find('properties/property[@name="cmake_labels"]')
+    if labels is not None and 'Note: Google Test filter' in (test.findtext('system-out') or ''):
+        return labels.attrib['value']
+    return test.attrib['name']
+
+
+def sort_report(path: pathlib.Path) -> list[ElementTree.Element]:
+    """Rewrites a JUnit report with its slowest tests first, and returns the tests."""
+    report = ElementTree.parse(path)
+    tests = report.getroot()
+    tests[:] = sorted(tests, key=seconds_of, reverse=True)
+    report.write(path, encoding='utf-8', xml_declaration=True)
+    return tests.findall('testcase')
+
+
 @dataclasses.dataclass
 class Summary:
     passed: int = 0
@@ -40,6 +63,17 @@ class Summary:
     skipped: list[str] = dataclasses.field(default_factory=list)
     outputs: list[str] = dataclasses.field(default_factory=list)
     seconds: dict[str, int] = dataclasses.field(default_factory=dict)
+    suite_times: list[str] = dataclasses.field(default_factory=list)
+
+    def add_report(self, stage: str, path: pathlib.Path) -> None:
+        suites: dict[str, float] = collections.defaultdict(float)
+        for test in sort_report(path):
+            self.add_test(stage, test)
+            suites[suite_of(test)] += seconds_of(test)
+        slowest_first = sorted(suites.items(), key=lambda suite: -suite[1])
+        times = ' '.join(f'{name}={seconds:.0f}' for name, seconds in slowest_first)
+        self.suite_times += textwrap.wrap(f'[{stage}] {times}', 100, subsequent_indent='  ',
+                                          break_on_hyphens=False)
 
     def add_test(self, stage: str, test: ElementTree.Element) -> None:
         name = f'[{stage}] {test.get("name")}'
@@ -65,8 +99,7 @@ class Summary:
         try:
             status, self.seconds[stage] = map(int, path.with_suffix('.status').read_text().split())
             if (report := path.with_suffix('.xml')).exists():
-                for test in ElementTree.parse(report).iter('testcase'):
-                    self.add_test(stage, test)
+                self.add_report(stage, report)
         except (OSError, ValueError, ElementTree.ParseError) as error:
             self.failed.append(f'[{stage}] no readable report; run this stage ({error})')
             return
@@ -77,7 +110,8 @@ class Summary:
 
     def show(self) -> None:
         times = {**self.seconds, 'total': sum(self.seconds.values())}
-        sections = {'last lines of failed tests': self.outputs[:OUTPUTS_MAX],
+        sections = {'seconds of each suite; several run at once': self.suite_times,
+                    'last lines of failed tests': self.outputs[:OUTPUTS_MAX],
                     'times': [f'{seconds:5} s  {stage}' for stage, seconds in times.items()],
                     'failed (rerun with scripts/test.sh --stage STAGE -- -R TEST)': self.failed,
                     'skipped': self.skipped}

@@ -5,6 +5,7 @@ import pathlib
 import subprocess
 import tempfile
 import unittest
+from xml.etree import ElementTree
 
 import summary
 
@@ -67,7 +68,7 @@ class Runner(unittest.TestCase):
         self.check('scripts/test.sh --stage test -- -R misspelled', 0, 1)
 
     def test_ci_runs_each_test_once(self) -> None:
-        output = self.check('.ci/run', 3, 5)  # this project lacks the sanitizers' targets
+        output = self.check('.ci/run', 3, 2)  # this project lacks the sanitizers' targets
         for name in ('unit', 'smoke', 'slow'):
             self.assertEqual(output.count(f': {name} ...'), 1)
         self.assertIn("[asan-test] not run, because the stage 'asan-build'", output)
@@ -85,6 +86,17 @@ class Runner(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertRegex(output, r'\d s  slow FAILED\n +\d+ s  mutants passed')
         self.assertEqual(run('slow', 'misspelled'), (2, ''))
+
+    def test_the_slowest_suites_come_first(self) -> None:
+        self.append('CMakeLists.txt', '''add_test(NAME waits COMMAND sleep 1)
+            foreach(name Cases.A Cases.B)
+              add_test(NAME ${name} COMMAND sh -c "echo Note: Google Test filter && sleep 2")
+              set_tests_properties(${name} PROPERTIES LABELS program)
+            endforeach()\n''')
+        self.assertRegex(self.check('scripts/test.sh', 5), r'\[test\] program=([4-9]|\d\d) \w+=')
+        report = ElementTree.parse(self.root / 'build/reports/test.xml')
+        times = [summary.seconds_of(test) for test in report.iter('testcase')]
+        self.assertEqual((len(times), times), (5, sorted(times, reverse=True)))
 
     def test_a_broken_language_does_not_stop_other_tests(self) -> None:
         self.append('slow/CMakeLists.txt', 'add_custom_target(bindings_rust_cases ALL false)\n'

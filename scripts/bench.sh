@@ -15,6 +15,7 @@
 #   scripts/bench.sh distance [raftcs] [etcd] SCENARIO...    delay, loss and slow syncs; as root
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh store [ROWS [KEY_PADDING_BYTES]]    the memory of tables, without a node
+#   scripts/bench.sh components                   the codec and the apply loop, without a node
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #   scripts/bench.sh engine DIR [--only PART...]    a server and a store on RocksDB; see its --help
 #
@@ -28,6 +29,11 @@ if [ "${1-}" = store ]; then
   cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
   cmake --build --preset release --target bench_table_memory
   exec build/release/tests/bench/bench_table_memory "${@:2}"
+fi
+if [ "${1-}" = components ]; then
+  cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
+  cmake --build --preset release --target bench_components
+  exec build/release/tests/bench/bench_components
 fi
 program=bench.py
 targets=(raftcs-bench sql bench_tables)

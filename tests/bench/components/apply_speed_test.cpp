@@ -1,5 +1,4 @@
-// How many commands a second Machine::apply takes with the kv plugin. Not part of the suite:
-//   unit_plugin --gtest_also_run_disabled_tests --gtest_filter='*Speed*'
+// How many commands a second Machine::apply takes with the kv plugin.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -35,7 +34,7 @@ std::vector<raft::Entry> make_log() {
 
 }  // namespace
 
-TEST(Speed, DISABLED_KvPuts) {
+TEST(Speed, KvPuts) {
   Registry registry(nullptr);
   ASSERT_TRUE(
       registry.load_file(std::string(RAFTCS_BINARY_DIR) + "/plugins-out/kv.so").is_ok());

@@ -12,7 +12,7 @@ set(RAFTCS_COLD_server admin facts server
   "decoupled/(divergence_record|replica_engine)"
   "lanes/(new_plugins|restart_trial|snapshot_lane)"
   "leadership/(handover|leadership_transfer)"
-  "members/(address_changes|clocks|eligibility|healing|leaderless|lease_setting)"
+  "members/(address_changes|clocks|copies|eligibility|healing|leaderless|lease_setting)"
   "members/(member_changes|member_plan|self_join|unreachable_members)"
   metering/worker_usage_report
   "scrubbing/(scrub_plan|scrubbing)"

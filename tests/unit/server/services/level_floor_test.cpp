@@ -257,28 +257,23 @@ TEST_F(LevelFloorTest, ANewClusterStartsAtTheHighestLevelOfItsMembers) {
   }
 }
 
-TEST_F(LevelFloorTest, ABootstrapWithASilentMemberCreatesNoDecoupledService) {
-  bootstrap([](server::Options& options) { options.auto_services = true; });
-  c().kill(3);
-  const uint64_t lead = leader();
-  c().run(5 * kNsPerSecond);  // kFirstPatienceNs
-  EXPECT_EQ(level(lead), rsm::kLevelFloor);
-  EXPECT_FALSE(has_service(lead, Decoupled::kType.id));
-  c().start(3);
-  c().run(2 * kNsPerSecond);
-  EXPECT_EQ(level(lead), rsm::kLevelMax);
-  EXPECT_TRUE(has_service(lead, Decoupled::kType.id));
-}
-
-TEST_F(LevelFloorTest, ASilentWitnessDelaysNoDecoupledService) {
-  bootstrap([](server::Options& options) {
-    options.auto_services = true;
-    options.cluster.at(2).witness = true;
-  });
-  c().kill(3);
-  const uint64_t lead = leader();
-  c().run(5 * kNsPerSecond);  // kFirstPatienceNs
-  EXPECT_TRUE(has_service(lead, Decoupled::kType.id));
+TEST_F(LevelFloorTest, ABootstrapCreatesNoServiceWhileAMemberOrAWitnessIsSilent) {
+  for (const bool is_witness : {false, true}) {
+    bootstrap([is_witness](server::Options& options) {
+      options.auto_services = true;
+      options.cluster.at(2).witness = is_witness;
+    });
+    c().run(300 * kMs);  // all have greeted each other
+    c().kill(3);
+    const uint64_t lead = leader();
+    c().run(5 * kNsPerSecond);  // kFirstPatienceNs
+    EXPECT_EQ(level(lead), rsm::kLevelFloor);
+    EXPECT_EQ(status(lead).at("services"), json::array());
+    c().start(3);
+    c().run(2 * kNsPerSecond);
+    EXPECT_EQ(level(lead), rsm::kLevelMax);
+    EXPECT_TRUE(has_service(lead, Decoupled::kType.id));
+  }
 }
 
 }  // namespace

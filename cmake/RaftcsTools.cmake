@@ -1,6 +1,7 @@
 # The command-line programs. They use only the C API, so they link only libraftcs.so.
 # rcs_tool(NAME FOLDER COMPONENT [TARGET]) builds the program in src/FOLDER. The target name raftcs
 # belongs to the library, so that program's target is raftcs-cli. Shared code is compiled once.
+# If the folder has cold sources, they are the target's, and rcs_FOLDER_hot has the others.
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/tools/common/*.cpp)
 add_library(rcs_tools_common STATIC ${common})
 target_include_directories(rcs_tools_common PUBLIC ${PROJECT_SOURCE_DIR}/src)

@@ -52,6 +52,14 @@ function(rcs_precompile_gtest)
   endforeach()
 endfunction()
 
+# Unoptimised code has these checks at every use of a pointer and in every frame. The tests' own
+# sources do without them; the folder under test keeps them. As a library, they follow rcs_flags.
+add_library(rcs_fewer_checks INTERFACE)
+if(RAFTCS_SANITIZE MATCHES "address,undefined" AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  target_compile_options(rcs_fewer_checks INTERFACE -fsanitize-address-use-after-return=never
+    -fno-sanitize=null,alignment,vptr,function,pointer-overflow)
+endif()
+
 function(rcs_gtest name)
   cmake_parse_arguments(ARG "" "DIR" "DEPS" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
@@ -69,7 +77,7 @@ function(rcs_gtest name)
   list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
   set_source_files_properties(${shared} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name} PRIVATE rcs_flags GTest::gtest_main)
+  target_link_libraries(${name} PRIVATE rcs_flags rcs_fewer_checks GTest::gtest_main)
   rcs_compile_quickly(${name})
   if(RAFTCS_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Fixtures in anonymous namespaces: the compiler takes the sources for headers.
@@ -153,13 +161,27 @@ endif()
 # scripts/deps.sh installs the packages of cluster/tables/node/libraries there.
 find_path(RAFTCS_NODE_MODULES typescript/package.json NO_DEFAULT_PATH
   PATH_SUFFIXES npm/node_modules PATHS ENV RAFTCS_TEST_CACHE)
-# Later folders look for the targets of earlier ones.
-foreach(folder interface/abi bench bindings interface/capi bench/costs interface/documents
+# Later folders look for the targets of earlier ones. The simulator takes longest to compile.
+foreach(folder sim interface/abi bench bindings interface/capi bench/costs interface/documents
     cluster/engines model/explore interface/fixtures interface/fuzz model/history
     interface/install lint model/mutants cluster/nemesis cluster/net interface/plugin
-    cluster/process interface/released lint/requirements lint/runner sim cluster/sqllogictest
+    cluster/process interface/released lint/requirements lint/runner cluster/sqllogictest
     support cluster/tables lint/tidy cluster/typed)
   add_subdirectory(${folder})
+endforeach()
+
+# The longer cluster suites of these languages. CI runs their unit tests, their clients on the shared
+# cases, and a table service and a deterministic service with their clients.
+set(language_suites bindings.go.sql bindings.java.cluster bindings.java.jdbc
+  tables_java_EmbeddedTest tables_java_RedeploymentTest bindings.node.locks bindings.node.sql
+  bindings.node.takeover bindings.node.untaken bindings.node.watchers tables_embedded_node
+  tables_libraries_node tables_plugins_node tables_watches_node tables_project_typescript)
+foreach(language go java node rust)
+  list(APPEND language_suites bindings.${language}.sql_differential documents_${language}_readme
+    typed_cluster_${language} typed_embedded_${language})
+  foreach(suite compiled_programs jobs project session_reads subscriptions tasks values versions)
+    list(APPEND language_suites tables_${suite}_${language})
+  endforeach()
 endforeach()
 
 rcs_default_tier(
@@ -179,12 +201,11 @@ rcs_default_tier(
     install_client_alone install_debian install_from_source install_other_flags
     bindings.go.package bindings.node.package bindings.python.package bindings.rust.package
     bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql
-    documents_first_year documents_go_readme documents_rust_readme process_sql_comparison
+    documents_first_year process_sql_comparison
     process_sql_large process_sql_row_ids sqllogictest tables_memory_limit_LongLog
     tables_memory_limit_Full install_package_contents documents_c_pages
     documents_native_tasks process_aparts process_faults process_kubernetes process_long_log
     process_sql_engine tables_advice tables_incidents tables_moving tables_tool_development
     typed_tutorial engines_lmdb_in_process engines_rocksdb_in_process engines_rocksdb_disks
     engines_rocksdb_pages process_absent_member process_long_checkpoints
-    # CI runs the same tests in languages whose programs build and start faster.
-    tables_project_java tables_project_typescript typed_cluster_java typed_cluster_node)
+    ${language_suites})

@@ -6,8 +6,7 @@
 // before its clock jumps. A leader that lacks it takes it from a follower, or from the first
 // reports that agree.
 //
-// All messages are `time_of_day` contacts. The majority's time has the index 1. Followers before
-// release 0.8 and leaders before 0.9 ignore it.
+// All messages are `time_of_day` contacts. The majority's time has the index 1.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
-// sim_copies.hpp: a further process on a copy of a running member's disk, at another address (MB-13,
-// MB-14). Its worker threads do not run, because it must be refused before it needs them.
+// sim_copies.hpp: a further process on a copy of a running member's disk, at another address
+// (MB-13, MB-14). Its worker threads do not run, because it must be refused before it needs them.
 #pragma once
 
 #include <memory>

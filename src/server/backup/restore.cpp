@@ -70,8 +70,9 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
   RCS_ASSIGN(head, storage::read_small_file(fs, storage::join_path(options.data_dir, kRestoredName),
                                             kHeadBytesMax));
   if (head.view() == options.restore) {
-    notes->push_back("server.restore was not used, because this node has joined its running "
-                     "cluster instead; remove the setting");
+    notes->push_back(
+        "server.restore was not used, because this node has joined its running "
+        "cluster instead; remove the setting");
     return Status::ok();
   }
   if (!is_from(fs, head, options.restore))

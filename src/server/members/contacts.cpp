@@ -231,8 +231,8 @@ void Contacts::send_with_addresses(NodeId peer, wire::PeerContact contact) {
 
 // `about` is this node's id if the configuration has an outdated client address for it.
 void Contacts::say_hello(NodeId peer, Index silent_ms, NodeId about) {
-  send_with_addresses(peer,
-                      {{}, wire::ContactReason::hello, silent_ms, {}, about, {}, {}, node_.start_id});
+  send_with_addresses(
+      peer, {{}, wire::ContactReason::hello, silent_ms, {}, about, {}, {}, node_.start_id});
 }
 
 // Requires: frames for `peer` are about to be sent.

@@ -1,8 +1,8 @@
 // sole_founder.hpp: keeps the first member of a cluster that has grown from starting a second one
 // after it has lost its disk (RC-11).
 //
-// Its settings bootstrap, restore or import a cluster of one, and name no other member. So before it
-// creates its directory, it listens for a call from its cluster, and then joins that cluster. A
+// Its settings bootstrap, restore or import a cluster of one, and name no other member. So before
+// it creates its directory, it listens for a call from its cluster, and then joins that cluster. A
 // call that comes later takes it out of service, unless it has ever had other members.
 //
 // Only a leader's call counts. Members without a leader may be what a disaster has left, and must

@@ -40,9 +40,9 @@ struct Facts : MembersFacts, SessionFacts {
   std::string version, version_commit;  // of the library
   Term term;
   NodeId leader;
-  bool is_serving = false;   // this node is the leader and serves clients
-  bool has_quorum = false;   // a leader reaches a majority; a follower has a leader
-  bool is_draining = false;  // draining or stopping
+  bool is_serving = false;     // this node is the leader and serves clients
+  bool has_quorum = false;     // a leader reaches a majority; a follower has a leader
+  bool is_draining = false;    // draining or stopping
   bool needs_restart = false;  // does not participate until it is restarted
   bool has_loaded_files = false;
   bool has_awaited_replay = false;  // see PluginAdvice

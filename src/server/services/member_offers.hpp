@@ -44,8 +44,8 @@ std::string who_was_replaced(const MemberOffers& offers);
 std::string who_declares_otherwise(const MemberOffers& offers, NodeId member);
 // Describes the members that have not replied. They may halt at a new service when they return.
 std::string who_was_not_asked(const MemberOffers& offers);
-// Returns the version for a new service: the highest that all members support. Fails if a member has
-// not replied and the others share several. Returns 0 if no member has the type.
+// Returns the version for a new service: the highest that all members support. Fails if a member
+// has not replied and the others share several. Returns 0 if no member has the type.
 Result<uint32_t> first_version(const std::string& type, const MemberOffers& offers);
 
 nlohmann::json offers_json(const MemberOffers& offers);

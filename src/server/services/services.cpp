@@ -350,9 +350,8 @@ void Services::turn() {
   for (auto& [origin, asked] :
        creations_.take_if([](const Creation& c) { return c.stage == Stage::waiting; })) {
     if (node_.services.contains(asked.name))
-      clients_.answer(origin,
-                      {RAFTCS_ERR_ALREADY_EXISTS, "service '" + asked.name + "' already exists"},
-                      {});
+      clients_.answer(
+          origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + asked.name + "' already exists"}, {});
     else if (const uint64_t token = creations_.add(origin, std::move(asked)); token != 0)
       ask_for(token, creations_.find(token));
   }

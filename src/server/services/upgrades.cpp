@@ -138,8 +138,7 @@ void Upgrades::told(const Call& call) {
                        " than on the leader, member " + to_string(node_.identity.node) +
                        ". Run the same code on all members, and try again"},
                   now);
-  if (const Status ready = prepare_capabilities(capabilities, proposals_);
-      !ready.is_ok())
+  if (const Status ready = prepare_capabilities(capabilities, proposals_); !ready.is_ok())
     return answer(call, ready.with_context(who + " was not upgraded"), now);
   if (wish.dry_run) return answer(call, Status::ok(), version);
   UpgradeRequest proposed = wish;

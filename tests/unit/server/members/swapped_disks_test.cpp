@@ -34,8 +34,8 @@ class SwappedDisks : public MembershipTest {
     ASSERT_TRUE(client.create(1, ++sessions_));
     for (uint64_t id = 1; id <= commands; ++id) {
       client.command(1, id);
-      ASSERT_TRUE(
-          c().run_until([&] { return client.all<wire::Response>().size() == id; }, 5 * kNsPerSecond));
+      ASSERT_TRUE(c().run_until([&] { return client.all<wire::Response>().size() == id; },
+                                5 * kNsPerSecond));
     }
     c().run(200 * kMs);
   }
@@ -109,8 +109,8 @@ TEST_F(SwappedDisks, LR_14_ASecondRollbackDuringTheRepairIsNoticedToo) {
   const Index halfway = c().node(second_).raft().last_index() + 10;
   write(20);
   put_back(second_, *earlier);
-  ASSERT_TRUE(
-      c().run_until([&] { return c().node(second_).raft().last_index() >= halfway; }, kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return c().node(second_).raft().last_index() >= halfway; },
+                            kNsPerSecond));
   put_back(second_, *earlier);
   c().run(kNsPerSecond);
   EXPECT_EQ(c().ledger(second_).ops.size(), 20u);

@@ -48,10 +48,12 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_seeds COMMAND raftcs-sim --from 1000000300 --seeds ${seeds})
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
+  # The mixed seeds have these features too. A range needs only enough seeds for its mutants, and
+  # for the rare events that sim_main.cpp requires of it.
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)
-  add_test(NAME sim_engines COMMAND raftcs-sim --from 51000000 --seeds 120)
-  add_test(NAME sim_priorities COMMAND raftcs-sim --from 52000000 --seeds 40)
-  add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 200)
+  add_test(NAME sim_engines COMMAND raftcs-sim --from 51000000 --seeds 60)
+  add_test(NAME sim_priorities COMMAND raftcs-sim --from 52000000 --seeds 20)
+  add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 40)
   add_test(NAME sim_reads COMMAND raftcs-sim --from 54000000 --seeds 100)
   set_tests_properties(sim_seeds sim_regress sim_replicas sim_engines sim_priorities sim_leases
     sim_reads PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")

@@ -4,10 +4,11 @@ if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   add_library(bench_embedded OBJECT embedded/raftcs_node.cpp)
   target_include_directories(bench_embedded PRIVATE ${PROJECT_SOURCE_DIR}/bindings/cpp)
   target_link_libraries(bench_embedded PRIVATE raftcs rcs_flags)
-  raftcs_add_plugin(bench_tables tables.cpp)
-  target_link_libraries(bench_tables PRIVATE rcs_flags)
+  rcs_cold(bench_embedded)
 
   # Only scripts/bench.sh builds these.
+  raftcs_add_plugin(bench_tables EXCLUDE_FROM_ALL tables.cpp)
+  target_link_libraries(bench_tables PRIVATE rcs_flags)
   add_executable(bench_table_memory EXCLUDE_FROM_ALL table_memory.cpp)
   target_link_libraries(bench_table_memory PRIVATE rcs_table_store rcs_flags)
   if(TARGET kv)

@@ -44,6 +44,7 @@ done
 
 jobs=${RAFTCS_JOBS:-$(nproc)}
 suites=$((2 * jobs))  # at once: tests of processes often wait, but more of them miss deadlines
+full_slots=$((3 * jobs))  # a test that keeps a processor busy takes two (cmake/RaftcsTiers.cmake)
 reports=$PWD/build/reports
 export PATH=$PATH:$cache/bin RAFTCS_TEST_CACHE=$cache
 # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
@@ -105,11 +106,11 @@ build_tsan() {
     compile build/tsan -k 0 unit_net capi_{client,server,direct_read}_test kv
 }
 
-# Builds the ASan tree at idle priority, in the processor time that the tests leave. Errors are not
-# shown here: the tree's own stage runs the build again and reports them.
+# build_ahead STAGE COMMAND...: if that stage follows, builds at idle priority, in the processor time
+# that the tests leave. Errors are not shown here: the stage runs the build again and reports them.
 build_ahead() {
-  [[ ${stages[*]} == *full-test*asan-build* ]] || return 0
-  { chrt --idle --pid 0 "$BASHPID" && build_asan; } >/dev/null 2>&1 &
+  [[ " ${stages[*]} ${RAFTCS_LATER_STAGES:-} " == *" $stage "*"$1 "* ]] || return 0
+  { chrt --idle --pid 0 "$BASHPID" && "${@:2}"; } >/dev/null 2>&1 &
 }
 
 # needs STAGE: fails if that build has failed in this run, since old binaries would be tested.
@@ -135,15 +136,18 @@ run_stage() {
   case $stage in
     deps) scripts/deps.sh test ;;
     build) configure_release && compile build/release -k 0 default_tier ;;
-    test) needs build && run_tests release -j $suites -LE '^full$' ;;
+    test)
+      needs build && build_ahead earlier-build scripts/build-earlier.sh &&
+        run_tests release -j $suites -LE '^full$' ;;
     full-deps) scripts/deps.sh full ;;
     full-build) build_full ;;
     earlier-build)  # without git history, its tests report the skip
-      scripts/build-earlier.sh || [ $? -eq 77 ] ;;
+      wait; scripts/build-earlier.sh || [ $? -eq 77 ] ;;
     full-test)
       [ ! -d "$cache/release-$earlier_release" ] ||
         export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$cache/release-$earlier_release}
-      needs build && build_ahead && run_tests release -j $suites -L '^full$' -LE '^release$' ;;
+      needs build && build_ahead asan-build build_asan &&
+        run_tests release -j $full_slots -L '^full$' -LE '^release$' ;;
     release-test) run_tests release -j $((jobs + 1)) -L '^release$' ;;
     asan-build) wait; build_asan ;;
     asan-test)
@@ -169,4 +173,5 @@ for stage in "${stages[@]}"; do
   echo "== $stage took $((SECONDS - begin)) s"
   reported_stages+=("$stage")
 done
+wait  # for a build whose stage is in the next run
 exec python3 tests/lint/runner/summary.py "$reports" "${reported_stages[@]}"

@@ -55,7 +55,8 @@ class Runner(unittest.TestCase):
     def check(self, command: str, passed: int, failed: int = 0, skipped: int = 0) -> str:
         done = subprocess.run(command.split(), cwd=self.root, text=True, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, check=False,
-                              env={**os.environ, 'XDG_CACHE_HOME': str(self.root / 'cache')})
+                              env={**os.environ, 'XDG_CACHE_HOME': str(self.root / 'cache'),
+                                   'RAFTCS_LATER_STAGES': ''})
         self.assertEqual(done.stdout.splitlines()[-1],
                          f'{passed} passed, {failed} failed, {skipped} skipped', done.stdout)
         self.assertEqual(done.returncode, int(failed > 0))
@@ -72,6 +73,13 @@ class Runner(unittest.TestCase):
         for name in ('unit', 'smoke', 'slow'):
             self.assertEqual(output.count(f': {name} ...'), 1)
         self.assertIn("[asan-test] not run, because the stage 'asan-build'", output)
+
+    def test_only_ci_builds_the_previous_release_during_the_default_tier(self) -> None:
+        (self.root / 'scripts/build-earlier.sh').write_text('#!/bin/sh\necho >>builds\n')
+        self.check('scripts/test.sh', 2)
+        self.assertFalse((self.root / 'builds').exists())
+        self.check('.ci/run', 3, 2)
+        self.assertEqual((self.root / 'builds').read_text(), '\n\n')  # ahead, and in its stage
 
     def test_the_release_check_runs_what_ci_leaves_out(self) -> None:
         def run(*stages: str) -> tuple[int, str]:

@@ -106,8 +106,8 @@ build_tsan() {
     compile build/tsan -k 0 unit_net capi_{client,server,direct_read}_test kv
 }
 
-# build_ahead STAGE COMMAND...: if that stage follows, builds at idle priority, in the processor time
-# that the tests leave. Errors are not shown here: the stage runs the build again and reports them.
+# build_ahead STAGE COMMAND...: if that stage follows, builds at idle priority, in the time that the
+# tests leave. Errors are not shown here: the stage runs the build again and reports them.
 build_ahead() {
   [[ " ${stages[*]} ${RAFTCS_LATER_STAGES:-} " == *" $stage "*"$1 "* ]] || return 0
   { chrt --idle --pid 0 "$BASHPID" && "${@:2}"; } >/dev/null 2>&1 &

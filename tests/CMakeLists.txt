@@ -170,8 +170,8 @@ foreach(folder sim interface/abi bench bindings interface/capi bench/costs inter
   add_subdirectory(${folder})
 endforeach()
 
-# The longer cluster suites of these languages. CI runs their unit tests, their clients on the shared
-# cases, and a table service and a deterministic service with their clients.
+# The longer cluster suites of these languages. CI runs their unit tests, their clients on the
+# shared cases, and a table service and a deterministic service with their clients.
 set(language_suites bindings.go.sql bindings.java.cluster bindings.java.jdbc
   tables_java_EmbeddedTest tables_java_RedeploymentTest bindings.node.locks bindings.node.sql
   bindings.node.takeover bindings.node.untaken bindings.node.watchers tables_embedded_node

@@ -87,8 +87,6 @@ rcs_folder(table_store DEPS base sys)
 rcs_folder(config DEPS base LINK PkgConfig::TOML)
 rcs_folder(kv DEPS base wire)
 rcs_folder(base)
-# Its kProbeAfterNs would clash with that of core/clients.cpp.
-set_source_files_properties(src/server/sessions/timers.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(RAFTCS_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(rcs_http PRIVATE -Wno-tsan)  # TSan does not support Boost.Asio's fences
 endif()

@@ -26,11 +26,13 @@ build_release() (
   trap 'rm -rf "$work"' EXIT
   git archive --prefix=source/ "$release" | tar -xmC "$work"
   compiler=$(command -v clang++-22 || echo "${CXX:-c++}")  # clang is faster without optimisation
+  flags=()
+  [[ $compiler != *clang++-22 ]] || flags=("$(clang_gcc_option)")
   {
     cmake -S "$work/source" -B "$work/build" -G Ninja --log-level=WARNING -DCCACHE=OFF \
       -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-DNDEBUG \
       -DRAFTCS_TESTS=OFF -DRAFTCS_INSTALL=OFF -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
-      -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON
+      -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON -DCMAKE_CXX_FLAGS="${flags[*]}"
     compile "$work/build" raftcs-server raftcs-plugin-host raftcs-cli kv sql queue counter
   } >&2
 
@@ -38,7 +40,8 @@ build_release() (
   cp -a "$work"/build/{bin,plugins-out,libraftcs.so*} "$work/source/bindings/python" \
     "$work/out"
   # Users' plugins, built with the headers of that release. Their folders differ by release.
-  plugin=("$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -I"$work/source/include")
+  plugin=("$compiler" "${flags[@]}" -std=c++20 -shared -fPIC -fvisibility=hidden
+    -I"$work/source/include")
   source_of() { find "$work/source/tests" -path "*/$1/*" -name "$2"; }
   "${plugin[@]}" -DSUM_VERSION=1 -o "$work/out/sum.so" "$(source_of plugin sum.cpp)"
   if [ -n "$(source_of tables bank.py)" ]; then

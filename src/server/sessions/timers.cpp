@@ -23,7 +23,7 @@ constexpr DurationNs kLogQuietTimeEveryNs = 5 * kNsPerSecond;
 constexpr DurationNs kPresenceIntervalNs = 200 * kNsPerMs;
 constexpr DurationNs kPresenceManyNs = kNsPerSecond;  // with so many sessions that a walk costs
 constexpr DurationNs kGoneAfterNs = 500 * kNsPerMs;   // shorter absences do not show
-constexpr DurationNs kProbeAfterNs = kNsPerSecond;    // of silence of a session
+constexpr DurationNs kTimerProbeAfterNs = kNsPerSecond;  // of silence of a session
 }  // namespace
 
 void Timers::began(Mono now) {
@@ -115,7 +115,7 @@ void Timers::look_who_is_here(Mono now) {
       s.here = here;
       s.here_since = now;
     }
-    if (here && now - s.last_heard >= kProbeAfterNs) clients_.probe(s.conn, now);
+    if (here && now - s.last_heard >= kTimerProbeAfterNs) clients_.probe(s.conn, now);
     if (here == s.connected || s.presence_asked) return;
     if (op.connected.size() + op.gone.size() >= node_.options.bounds.presence_max)
       return;  // the rest next time

@@ -116,7 +116,7 @@ void Cluster::log_lane_done(SimNode& n, const std::vector<server::LogDone>& done
     if (d.read && (p_.disk_errors || p_.live_rot) && !d.read->read.status.is_ok() &&
         server::ApplyFeed::is_own(d.read->asked)) {
       n.in_doubt = true;
-      n.broken = n.broken || n.node->facts(n.clock.local(now_)).has_failed;
+      n.broken = n.broken || n.node->facts(n.clock.local(now_)).needs_restart;
       somebody_restarts(n);
     }
     if (d.status.is_ok()) continue;

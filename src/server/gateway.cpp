@@ -94,7 +94,7 @@ void Gateway::greet(Connection& c) { welcome(c, wire::kVersionMax); }
 void Gateway::on(Connection& c, wire::Hello&& m, Mono) {
   uint32_t high = std::min(m.version_max, wire::kVersionMax);
   welcome(c, high >= std::max(m.version_min, wire::kVersionMin) ? high : 0);
-  c.foreign = !m.cluster.is_zero() && m.cluster != node_.identity.cluster;
+  c.foreign = !m.cluster.is_zero() && m.cluster != node_.cluster_for_clients;
 }
 
 void Gateway::welcome(Connection& c, uint32_t version) {
@@ -102,7 +102,7 @@ void Gateway::welcome(Connection& c, uint32_t version) {
   w.version = version;
   w.version_min = wire::kVersionMin;
   w.version_max = wire::kVersionMax;
-  w.cluster = node_.identity.cluster;
+  w.cluster = node_.cluster_for_clients;
   w.node = node_.identity.node;
   w.leader = node_.leader_hint();
   w.members = node_.member_infos();

@@ -62,8 +62,7 @@ void Sending::take_frames(Mono now) {
     if (!standing_.takes_frames()) messages.clear();
     if (messages.empty()) continue;
     if (!has_failed) contacts_.greet(peer, now);
-    const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, peer,
-                                      node_.identity.incarnation};
+    const wire::PeerEnvelope envelope = node_.envelope(peer);
     std::vector<raft::Message> part;
     uint64_t bytes = 0;
     for (size_t i = 0; i < messages.size() && !has_failed; ++i) {

@@ -150,11 +150,12 @@ Status RealServer::listen_for_leader() {
   RCS_ASSIGN(is_loopback, net::would_listen_on_loopback(options_.peer_listen));
   const Mono until = sys::mono_now() + (is_loopback ? kListenOnLoopbackNs : kListenOnNetworkNs) +
                      2 * options_.heartbeat_ns;
+  RCS_ASSIGN(cluster, founded_cluster(options_, Uuid()));
   std::vector<net::ServerInput> inputs;
   for (; sys::mono_now() < until; inputs.clear()) {
     sockets_->poll_peers(until, &inputs);
     for (const net::ServerInput& input : inputs) {
-      const std::optional<wire::PeerEnvelope> call = call_to_founder(input.frame, options_);
+      const auto call = call_to_founder(input.frame, options_.id, cluster);
       if (!call) continue;
       options_.join_cluster = call->cluster;
       log(RAFTCS_LOG_WARNING,

@@ -89,7 +89,7 @@ Bytes encode_peer_check(const PeerEnvelope& envelope, const PeerCheck& check) {
       out.pack_uint64(v);
   }
   out.pack_uint64(check.service.value);
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

@@ -7,6 +7,7 @@
 // type changes, so a batch costs one header.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -76,7 +77,8 @@ class FrameBuilder {
 
 // --- peers ---------------------------------------------------------------------------
 // One frame carries the messages of one loop iteration from one node to another:
-// [magic, version, type=peer, cluster, from, to, from_incarnation, crc, [message, ...]].
+// [magic, version, type=peer, cluster, from, to, from_incarnation, crc, [message, ...]],
+// and start_tag unless it is 0.
 // crc is CRC32C over the encoded elements cluster..from_incarnation followed by the encoded
 // message array (TR-06, TR-07). A message's from and to are the frame's: they are not
 // encoded again, and all messages of a frame must have the envelope's.
@@ -84,9 +86,14 @@ struct PeerEnvelope {
   Uuid cluster;
   NodeId from;
   NodeId to;
-  Uuid incarnation;  // of the sender
+  Uuid incarnation;        // of the sender
+  uint16_t start_tag = 0;  // start_tag_of() the sender's start id; release 0.10 sends none
   bool operator==(const PeerEnvelope&) const = default;
 };
+// Shortens a start id, because every frame has it. The result is never 0.
+inline uint16_t start_tag_of(const Uuid& start_id) {
+  return std::max<uint16_t>(1, static_cast<uint16_t>(start_id.bytes[0] << 8 | start_id.bytes[1]));
+}
 constexpr uint32_t kPeerMagic = 0x52435350;  // "RCSP"
 constexpr uint32_t kPeerVersionMin = 1;
 constexpr uint32_t kPeerVersionMax = 1;

@@ -30,7 +30,7 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   if (optional_fields > 0) out.pack_uint64(f.bytes_max);
   if (optional_fields > 1) out.pack_uint64(f.manifest);
   if (optional_fields > 2) out.pack_true();
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

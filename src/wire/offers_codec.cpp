@@ -46,7 +46,7 @@ Bytes encode_peer_offers(const PeerEnvelope& envelope, const PeerOffers& offers)
     if (has_plugin) pack_text(out, t.plugin);
     if (t.capabilities) out.pack_uint32(*t.capabilities);
   }
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

@@ -2,7 +2,8 @@
 //
 // [magic, version, type, cluster, from, to, incarnation, crc, body]. crc always has the five-byte
 // form of a uint32, so that it is filled in at the end; it is the CRC32C of the encoded elements
-// from `cluster` to `incarnation` followed by the encoded body.
+// from `cluster` to `incarnation` followed by the encoded body. The start tag follows the body,
+// where release 0.10 skips it.
 #pragma once
 
 #include "wire/frame_in.hpp"
@@ -15,10 +16,11 @@ constexpr uint32_t kPeerElements = 9;
 // Where the crc is, and from where on it covers.
 struct EnvelopeAt {
   size_t begin, crc;
+  uint16_t start_tag;
 };
 EnvelopeAt pack_envelope(Packer& out, OutBuffer& buffer, uint32_t type,
                          const PeerEnvelope& envelope);
-void fill_crc(OutBuffer& buffer, const EnvelopeAt& at);
+void end_envelope(OutBuffer& buffer, const EnvelopeAt& at);
 
 // What is known of a frame when its body begins.
 struct PeerFrameIn {
@@ -33,7 +35,7 @@ struct PeerFrameIn {
 bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, PeerFrameIn* out,
                       DecodeError* error);
 // After the body: the checksum, and what a later version may have added. False: in.error_text().
-bool end_peer_frame(MsgpackIn& in, const Bytes& frame, const PeerFrameIn& read);
+bool end_peer_frame(MsgpackIn& in, const Bytes& frame, PeerFrameIn& read);
 
 // Each is defined beside the encoder of its type. A malformed body makes `in` fail.
 void read_peer_body(MsgpackIn& in, const Limits& limits, PeerContact& c);

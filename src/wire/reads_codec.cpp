@@ -23,7 +23,7 @@ Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read) {
   out.pack_uint64(read.index.value);
   if (flags > 0) read.may_wait ? out.pack_true() : out.pack_false();
   if (read.is_for_watches) out.pack_true();
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

@@ -44,7 +44,7 @@ Bytes encode_peer_relay(const PeerEnvelope& envelope, const PeerRelay& relay) {
     out.pack_uint8(static_cast<uint8_t>(p.what));
     pack_blob(out, p.data.data(), p.data.size());
   }
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

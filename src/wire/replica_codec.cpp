@@ -16,7 +16,7 @@ Bytes encode_replica_frame(uint32_t type, const PeerEnvelope& envelope, const Pa
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, type, envelope);
   pack_body(out);
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   return buffer.take(0);
 }
 

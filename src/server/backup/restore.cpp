@@ -71,8 +71,8 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
                                             kHeadBytesMax));
   if (head.view() == options.restore) {
     notes->push_back(
-        "server.restore was not used, because this node has joined its running "
-        "cluster instead; remove the setting");
+        "server.restore was not used, because this node has joined its running cluster instead. "
+        "Remove the setting; or to restore, stop that cluster and empty the data directory");
     return Status::ok();
   }
   if (!is_from(fs, head, options.restore))

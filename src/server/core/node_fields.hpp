@@ -87,6 +87,7 @@ struct FieldsOf<Contacts> {
   Place own;                            // this node's advertised addresses
   std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
   HandicapReports handicaps;            // see leadership/leader_priority.hpp
+  bool has_heard_a_peer = false;        // since this process started
 };
 
 template <>

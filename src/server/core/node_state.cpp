@@ -185,8 +185,7 @@ std::vector<NodeId> NodeState::peers_with_state() const {
 
 void NodeState::send_contact(NodeId link, NodeId to, const wire::PeerContact& contact) {
   if (has(Trouble::failed)) return;  // S21
-  const wire::PeerEnvelope envelope{identity.cluster, identity.node, to, identity.incarnation};
-  out.peer_frames.push_back({link, wire::encode_peer_contact(envelope, contact)});
+  out.peer_frames.push_back({link, wire::encode_peer_contact(envelope(to), contact)});
 }
 
 // --- the cluster --------------------------------------------------------------------------------
@@ -210,9 +209,10 @@ wire::LeaderHint NodeState::leader_hint() const {
 
 std::vector<wire::MemberInfo> NodeState::member_infos() const {
   std::vector<wire::MemberInfo> infos;
-  // This may be a copy, whose clients must not find the original cluster (MB-14).
-  if (is_duplicate() || (!view.leader && is_at_unrecorded_address() && !RCS_MUTANT("MB-14")))
-    return infos;
+  // This may be a copy, whose clients must not find the original cluster (MB-14). One that
+  // announces the original's address never gets a message.
+  const bool may_be_copy = is_at_unrecorded_address() || !fields_.has_heard_a_peer;
+  if (is_duplicate() || (!view.leader && may_be_copy && !RCS_MUTANT("MB-14"))) return infos;
   for (const raft::Member& m : view.members.members) {
     if (m.witness) continue;  // a witness serves no clients
     infos.push_back({m.id, m.id == identity.node ? own.client_address : m.client_address,

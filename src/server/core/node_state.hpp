@@ -30,6 +30,7 @@ enum class Trouble : uint8_t {
   slow_service,      // an inline service delays the others on the apply thread
   slow_disk,         // the disk is much slower than those of other members
   other_cluster,     // this cluster or another one lists an address of the other
+  copied,            // a refused copy of a member keeps sending (members/copies.hpp)
   standing,          // this node is not a member, or the other members reject it
   no_newcomers,      // no new connections can be accepted
   nameless,          // this node started after the bootstrap, and does not vote yet
@@ -169,7 +170,8 @@ struct NodeState {
   std::vector<wire::MemberInfo> member_infos() const;
   std::vector<NodeId> peers_with_state() const;  // the other members, except witnesses
   wire::PeerEnvelope envelope(NodeId to) const {
-    return {identity.cluster, identity.node, to, identity.incarnation};
+    return {identity.cluster, identity.node, to, identity.incarnation,
+            wire::start_tag_of(start_id)};
   }
   void send_contact(NodeId link, NodeId to, const wire::PeerContact& contact);
 
@@ -193,6 +195,8 @@ struct NodeState {
   Counters counters;
   Timings timings;
   Access access;
+  // The cluster id that clients get. That of a second cluster would make them refuse the first.
+  Uuid cluster_for_clients = identity.cluster;
 
  private:
   bool change_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault);

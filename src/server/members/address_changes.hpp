@@ -6,7 +6,7 @@
 // the announced address. This needs no leader: members reconnect first, then the leader updates the
 // configuration. A member cannot detect its own move, so the others notify it. A reachable member
 // never counts as moved, because others may be unable to reach the address it announces.
-// Members pass the moves that they have accepted on to the leader, which may have moved too.
+// Members pass a move on to the leader, which may have moved too, once the member answers there.
 //
 // If all members move at once, no configured address works. So attempts to reach a silent member
 // alternate with its address from this node's startup settings. A node with two possible addresses

@@ -103,8 +103,13 @@ bool Contacts::admits(const wire::PeerEnvelope& e, Mono now) {
     ++node_.counters.foreign_peer;
     return false;
   }
-  heard_[e.from] = now;
+  hear(e.from, now);
   return true;
+}
+
+void Contacts::hear(NodeId peer, Mono now) {
+  heard_[peer] = now;
+  node_.edit(Owner<Contacts>()).has_heard_a_peer = true;
 }
 
 bool Contacts::has_known_disk(const wire::PeerEnvelope& e, Mono now) {
@@ -290,7 +295,7 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
   const raft::Member* member = raft::find_member(node_.raft.membership(), e.from);
   if (member != nullptr) {
     if (has_known_disk(e, now)) {
-      heard_[e.from] = now;
+      hear(e.from, now);
       if (!c.index) eligibility_.accepted_by(e.from, now);
       if (reachable) look_for_move(*member, c, now);
     } else if (reachable)
@@ -316,6 +321,10 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   update_addresses();  // the member may have moved, or its search has ended
   // Send this node's address to a member that has not heard from it: both may have moved.
   if (c.index) say_hello(id, Index());
+  // Only an answer shows that the announced address works. Behind NAT, it may not.
+  if (const NodeId leader = node_.view.leader;
+      !c.index && !has_moved && moves_.has_moved(id) && leader && leader != id && !node_.leads())
+    send_with_addresses(leader, {{}, wire::ContactReason::found, Index(), c.address, id});
   if (c.about == id && config::check_endpoint(c.client_address, false).is_ok() &&
       moves_.record_client_address(member, c.client_address) && node_.leads()) {
     node_.log_line(RAFTCS_LOG_INFO, "clients find member " + to_string(id) + " at " +
@@ -497,8 +506,7 @@ void Contacts::report_addresses(Mono now) {
   for (const auto& [id, address] : addresses_) {
     if (!moves_.has_moved(id) || RCS_MUTANT("MB-15")) continue;
     is_outdated = true;
-    if (follows && id != leader)
-      send_with_addresses(leader, {{}, wire::ContactReason::found, Index(), address, id});
+    if (follows && id != leader) say_hello(id, Index(1));  // the leader learns of its answer
   }
   report_address_at_ = is_outdated && node_.can_take_part() ? now + kBindAgainNs : Mono::never();
 }

@@ -83,6 +83,7 @@ class Contacts {
     Mono sent, asked;
   };
 
+  void hear(NodeId peer, Mono now);
   void bind_disks(Mono now);
   void report_addresses(Mono now);
   void say_hello(NodeId peer, Index silent_ms, NodeId about = {});

@@ -1,6 +1,7 @@
 // copies.cpp: see copies.hpp.
 #include "server/members/copies.hpp"
 
+#include <algorithm>
 #include <format>
 #include <utility>
 
@@ -9,6 +10,13 @@
 #include "raft/membership.hpp"
 
 namespace raftcs::server {
+namespace {
+
+constexpr size_t kCopiesMax = 64;
+constexpr int kElectionTimeoutsToKeepCopy = 20;  // of silence; it greets before it sends again
+constexpr int kElectionTimeoutsToStopCopy = 3;
+
+}  // namespace
 
 // The process at the recorded address is never the newcomer. Otherwise members that use different
 // addresses would refuse both processes.
@@ -35,11 +43,44 @@ void Copies::answered(const wire::PeerEnvelope& e, const wire::PeerContact& answ
   if (!contacts_.admits(e, now) || !config::check_endpoint(answer.text, false).is_ok()) return;
   contacts_.still_runs(e.from);
   contacts_.refuse(e, answer.text, wire::ContactReason::is_copy, {}, now, answer.start_id);
-  if (std::exchange(logged_[e.from], answer.start_id) == answer.start_id) return;
+  // Equal tags would drop the original's frames too.
+  if (std::ranges::contains(known_, answer.start_id, &Copy::start_id) ||
+      known_.size() >= kCopiesMax || wire::start_tag_of(answer.start_id) == e.start_tag)
+    return;
+  known_.push_back({e.from, answer.start_id, answer.text, now, now});
   node_.log_line(RAFTCS_LOG_WARNING,
                  std::format("the process at {} runs on a copy of the data directory of member {}, "
                              "which is running too; the copy is refused",
                              answer.text, e.from.value));
+}
+
+bool Copies::is_known(const wire::PeerEnvelope& e, Mono now) {
+  const auto copy = std::ranges::find_if(known_, [&](const Copy& known) {
+    return known.member == e.from && wire::start_tag_of(known.start_id) == e.start_tag;
+  });
+  if (copy == known_.end() || RCS_MUTANT("MB-13-frames")) return false;
+  copy->heard_at = now;
+  contacts_.refuse(e, copy->address, wire::ContactReason::is_copy, {}, now, copy->start_id);
+  return true;
+}
+
+void Copies::sweep(Mono now) {
+  const DurationNs timeout_ns = node_.options.election_timeout_ns;
+  std::erase_if(known_, [&](const Copy& copy) {
+    const raft::Member* member = raft::find_member(node_.raft.membership(), copy.member);
+    return now - copy.heard_at > kElectionTimeoutsToKeepCopy * timeout_ns || member == nullptr ||
+           member->peer_address == copy.address;  // this node had missed a move
+  });
+  const auto running = std::ranges::find_if(known_, [&](const Copy& copy) {
+    return copy.heard_at - copy.found_at > kElectionTimeoutsToStopCopy * timeout_ns;
+  });
+  Status warning;
+  if (running != known_.end())
+    warning = {RAFTCS_ERR_BAD_STATE,
+               std::format("a copy of member {} at {} keeps sending to this cluster, which drops "
+                           "its messages but cannot reach it. Stop that process",
+                           running->member.value, running->address)};
+  node_.set_warning(Trouble::copied, warning, "no copy of a member sends to this node any more");
 }
 
 // A member that has missed this node's move may take the process at the old address for the

@@ -8,10 +8,13 @@
 // the same time, whatever the delays, and whichever addresses lead to the member. Without an answer
 // the member has moved (address_changes.hpp).
 //
+// The refusal does not reach a copy behind NAT or a firewall, so members also drop its frames.
+//
 // Threads: none.
 #pragma once
 
-#include <map>
+#include <string>
+#include <vector>
 
 #include "server/members/contacts.hpp"
 
@@ -26,11 +29,23 @@ class Copies {
   void answered(const wire::PeerEnvelope& e, const wire::PeerContact& answer, Mono now);
   // Returns why this node must leave service, or OK if the refusal does not concern it.
   Status refused(const wire::PeerEnvelope& e, const wire::PeerContact& refusal, Mono now);
+  // Returns whether the frame is from a known copy, which is then refused again.
+  bool drops(const wire::PeerEnvelope& e, Mono now) { return !known_.empty() && is_known(e, now); }
+  void sweep(Mono now);
 
  private:
+  struct Copy {
+    NodeId member;
+    Uuid start_id;
+    std::string address;
+    Mono found_at, heard_at;
+  };
+
+  bool is_known(const wire::PeerEnvelope& e, Mono now);
+
   NodeState& node_;
   Contacts& contacts_;
-  std::map<NodeId, Uuid> logged_;  // the start id of each member's last copy
+  std::vector<Copy> known_;
 };
 
 }  // namespace raftcs::server

@@ -89,7 +89,8 @@ void Standing::update() {
   if (now_is == "waiting")
     node_.set(Trouble::standing,
               {RAFTCS_ERR_NOT_MEMBER,
-               "this node waits to be added: raftcs -e ENDPOINTS member add " +
+               "this node waits to be added, or for 'member replace' if it is a member that has "
+               "lost its disk. To add it: raftcs -e ENDPOINTS member add " +
                    to_string(node_.identity.node) + " " + node_.own.peer_address + " " +
                    node_.own.client_address + (node_.identity.witness ? " --witness" : "")});
   if (now_is == "removed")

@@ -6,7 +6,6 @@
 #include <variant>
 
 #include "base/mutant.hpp"
-#include "server/start/bootstrap.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -24,14 +23,13 @@ bool is_from_another_to(const wire::PeerEnvelope& envelope, NodeId id) {
 
 }  // namespace
 
-std::optional<wire::PeerEnvelope> call_to_founder(const Bytes& frame, const Options& options) {
+std::optional<wire::PeerEnvelope> call_to_founder(const Bytes& frame, NodeId id,
+                                                  const Uuid& cluster) {
   wire::DecodeError error;
   const std::optional<wire::PeerFrame> decoded = wire::decode_peer_frame(frame, {}, &error);
-  if (!decoded || !is_from_another_to(decoded->envelope, options.id) || RCS_MUTANT("RC-11"))
+  if (!decoded || !is_from_another_to(decoded->envelope, id) || RCS_MUTANT("RC-11"))
     return std::nullopt;
-  const Result<Uuid> own_cluster = founded_cluster(options, Uuid());
-  if (is_from_a_leader(*decoded) || (own_cluster && *own_cluster == decoded->envelope.cluster))
-    return decoded->envelope;
+  if (is_from_a_leader(*decoded) || decoded->envelope.cluster == cluster) return decoded->envelope;
   return std::nullopt;
 }
 

@@ -19,8 +19,9 @@
 
 namespace raftcs::server {
 
-// Returns the frame's envelope if it calls the node that these settings would bootstrap.
-std::optional<wire::PeerEnvelope> call_to_founder(const Bytes& frame, const Options& options);
+// Returns the frame's envelope if it calls the node `id`, which would bootstrap `cluster`.
+std::optional<wire::PeerEnvelope> call_to_founder(const Bytes& frame, NodeId id,
+                                                  const Uuid& cluster);
 
 class SoleFounder {
  public:

@@ -7,38 +7,39 @@ namespace raftcs::server {
 
 const TroubleKind& kind_of(Trouble trouble) {
   static constexpr TroubleKind kKinds[kTroubles] = {
-      {"leaderless", Severity::critical},     {"overload", Severity::warning},
-      {"slow_service", Severity::warning},    {"slow_disk", Severity::warning},
-      {"other_cluster", Severity::warning},   {"standing", Severity::critical},
-      {"no_newcomers", Severity::warning},    {"nameless", Severity::warning},
-      {"bootstrap", Severity::warning},       {"key_files", Severity::warning},
-      {"contradicted", Severity::critical},   {"lost_end", Severity::warning},
-      {"lost_entries", Severity::critical},   {"failing_calls", Severity::warning},
-      {"plugin_file", Severity::warning},     {"table_service", Severity::warning},
-      {"table_quota", Severity::warning},     {"idempotency_keys", Severity::warning},
-      {"reply_cache", Severity::warning},     {"low_memory", Severity::warning},
-      {"slow_readers", Severity::warning},    {"slow_snapshot", Severity::warning},
-      {"upgrade_pending", Severity::warning}, {"changed_code", Severity::warning},
-      {"service", Severity::critical},        {"no_snapshot", Severity::warning},
-      {"no_space", Severity::critical},       {"old_members", Severity::critical},
-      {"damaged", Severity::warning},         {"quarantined", Severity::critical},
-      {"diverged", Severity::critical},       {"stalled", Severity::critical},
-      {"halted", Severity::critical},         {"failed", Severity::critical},
-      {"copy", Severity::critical},           {"second_cluster", Severity::critical},
+      {"leaderless", Severity::critical},      {"overload", Severity::warning},
+      {"slow_service", Severity::warning},     {"slow_disk", Severity::warning},
+      {"other_cluster", Severity::warning},    {"copied", Severity::warning},
+      {"standing", Severity::critical},        {"no_newcomers", Severity::warning},
+      {"nameless", Severity::warning},         {"bootstrap", Severity::warning},
+      {"key_files", Severity::warning},        {"contradicted", Severity::critical},
+      {"lost_end", Severity::warning},         {"lost_entries", Severity::critical},
+      {"failing_calls", Severity::warning},    {"plugin_file", Severity::warning},
+      {"table_service", Severity::warning},    {"table_quota", Severity::warning},
+      {"idempotency_keys", Severity::warning}, {"reply_cache", Severity::warning},
+      {"low_memory", Severity::warning},       {"slow_readers", Severity::warning},
+      {"slow_snapshot", Severity::warning},    {"upgrade_pending", Severity::warning},
+      {"changed_code", Severity::warning},     {"service", Severity::critical},
+      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
+      {"old_members", Severity::critical},     {"damaged", Severity::warning},
+      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
+      {"stalled", Severity::critical},         {"halted", Severity::critical},
+      {"failed", Severity::critical},          {"copy", Severity::critical},
+      {"second_cluster", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }
 
 std::string public_text(const NodeState& node, Trouble trouble) {
   constexpr Trouble kWithoutPluginText[] = {
-      Trouble::leaderless,    Trouble::slow_disk,     Trouble::other_cluster,
-      Trouble::standing,      Trouble::no_newcomers,  Trouble::nameless,
-      Trouble::contradicted,  Trouble::lost_end,      Trouble::no_space,
-      Trouble::diverged,      Trouble::table_quota,   Trouble::idempotency_keys,
-      Trouble::failing_calls, Trouble::low_memory,    Trouble::overload,
-      Trouble::reply_cache,   Trouble::slow_snapshot, Trouble::bootstrap,
-      Trouble::old_members,   Trouble::lost_entries,  Trouble::copy,
-      Trouble::second_cluster};
+      Trouble::leaderless,     Trouble::slow_disk,     Trouble::other_cluster,
+      Trouble::standing,       Trouble::no_newcomers,  Trouble::nameless,
+      Trouble::contradicted,   Trouble::lost_end,      Trouble::no_space,
+      Trouble::diverged,       Trouble::table_quota,   Trouble::idempotency_keys,
+      Trouble::failing_calls,  Trouble::low_memory,    Trouble::overload,
+      Trouble::reply_cache,    Trouble::slow_snapshot, Trouble::bootstrap,
+      Trouble::old_members,    Trouble::lost_entries,  Trouble::copy,
+      Trouble::second_cluster, Trouble::copied};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

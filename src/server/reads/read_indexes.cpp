@@ -12,9 +12,7 @@
 namespace raftcs::server {
 
 void ReadIndexes::send(NodeId to, const wire::PeerRead& read) {
-  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
-                                    node_.identity.incarnation};
-  node_.out.peer_frames.push_back({to, wire::encode_peer_read(envelope, read)});
+  node_.out.peer_frames.push_back({to, wire::encode_peer_read(node_.envelope(to), read)});
 }
 
 void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) {

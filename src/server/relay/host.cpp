@@ -130,9 +130,7 @@ Mono Host::next() const {
 
 void Host::send(NodeId to, const wire::PeerRelay& frame) {
   if (node_.has(Trouble::failed)) return;
-  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
-                                    node_.identity.incarnation};
-  node_.out.peer_frames.push_back({to, wire::encode_peer_relay(envelope, frame)});
+  node_.out.peer_frames.push_back({to, wire::encode_peer_relay(node_.envelope(to), frame)});
 }
 
 }  // namespace raftcs::server

@@ -71,9 +71,7 @@ void Offers::ask_one(NodeId member, const std::string& type, DurationNs patience
 
 void Offers::send(NodeId to, const wire::PeerOffers& offers) {
   if (!node_.can_take_part()) return;
-  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
-                                    node_.identity.incarnation};
-  node_.out.peer_frames.push_back({to, wire::encode_peer_offers(envelope, offers)});
+  node_.out.peer_frames.push_back({to, wire::encode_peer_offers(node_.envelope(to), offers)});
 }
 
 void Offers::ask_missing(uint64_t number, Round& round, Mono now) {

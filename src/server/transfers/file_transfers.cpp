@@ -385,9 +385,7 @@ void FileTransfers::give_up_install(const std::string& why, Mono now) {
 
 void FileTransfers::send(NodeId to, const wire::PeerFiles& files) {
   if (!node_.can_take_part()) return;
-  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
-                                    node_.identity.incarnation};
-  node_.out.peer_frames.push_back({to, wire::encode_peer_files(envelope, files)});
+  node_.out.peer_frames.push_back({to, wire::encode_peer_files(node_.envelope(to), files)});
 }
 
 void FileTransfers::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {

@@ -45,9 +45,7 @@ bool may_be_on_trial(const raft::Handicap& reported) {
 }  // namespace
 
 void Comparison::send(NodeId to, const wire::PeerCheck& check) {
-  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
-                                    node_.identity.incarnation};
-  node_.out.peer_frames.push_back({to, wire::encode_peer_check(envelope, check)});
+  node_.out.peer_frames.push_back({to, wire::encode_peer_check(node_.envelope(to), check)});
 }
 
 void Comparison::resume_quarantine() {

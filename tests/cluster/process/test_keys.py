@@ -174,12 +174,15 @@ class Keys(unittest.TestCase):
         self.make('node', 'other', 'alice')
         self.allow(node='peer', alice='read')
         cluster = support.Cluster(3)
-        for i, server in cluster.servers.items():
-            self.give(server, 'node' if i < 3 else 'other')
-        without = cluster.servers[3].arguments  # its key is not in the list
+        for server in cluster.servers.values():
+            self.give(server, 'node')
         with cluster:
             self.be('alice', ['node'])
-            cluster.leader()
+            cluster.must('status', '--caught-up', timeout_ms=60000)
+            cluster.servers[3].stop()
+            self.give(cluster.servers[3], 'other')
+            without = cluster.servers[3].arguments  # its key is not in the list
+            cluster.servers[3].start()
             first = cluster.servers[1]
             first.says(f'a node with the key {self.public("other")} is rejected')
             self.be('other', ['node'])

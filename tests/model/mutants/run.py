@@ -202,6 +202,8 @@ MUTANTS = [
            'an empty member also waits for the one that knows its former disk'),
     Mutant('MB-13', 'a copy of a running member counts as a move', [('unit_server', '*MB_13*')],
            ''),
+    Mutant('MB-13-frames', 'members take the frames of a copy that they cannot reach',
+           [('unit_server', '*MB_13*')], '', 'members reach every simulated copy'),
     Mutant('MB-14', "a copy names the original's members to its clients",
            [('unit_server', '*MB_14*')], ''),
     Mutant('MB-15', 'members keep the moves that they know to themselves',

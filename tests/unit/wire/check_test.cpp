@@ -87,7 +87,7 @@ TEST(Check, AFrameOfTheFirstReleaseIsRead) {
   out.pack_false();
   out.pack_array(2);
   for (NodeId id : c.wrong) out.pack_uint64(id.value);
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   PeerEnvelope from;
   PeerCheck read;
   DecodeError error;

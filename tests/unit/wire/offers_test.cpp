@@ -45,7 +45,7 @@ TEST(Offers, LaterFieldsAreSkipped) {
   out.pack_uint32(9);
   pack_text(out, "later");
   pack_text(out, "later");
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   PeerOffers read;
   ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerOffers{true, 7, {{"t", 1, 2, false, "1.0", 9}}}));

@@ -29,7 +29,7 @@ TEST(Reads, LaterFieldsAreSkipped) {
   out.pack_false();
   out.pack_true();
   pack_text(out, "later");
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   PeerRead read;
   ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerRead{true, 7, Index(8), false, true}));

@@ -44,7 +44,7 @@ TEST(Relay, LaterFieldsAreSkipped) {
   pack_blob(out, "ab", 2);
   pack_text(out, "later");
   pack_text(out, "later");
-  fill_crc(buffer, at);
+  end_envelope(buffer, at);
   PeerRelay read;
   ASSERT_TRUE(read_frame(buffer.take(0), &read));
   EXPECT_EQ(read, (PeerRelay{false, 7, false, 1, 0, {{5, RelayWhat::end, Bytes::copy("ab")}}}));

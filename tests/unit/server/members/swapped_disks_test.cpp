@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/members/sole_founder.hpp"
+#include "server/start/bootstrap.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -51,12 +52,13 @@ class SwappedDisks : public MembershipTest {
     return std::ranges::any_of(c().lines(id),
                                [&](const std::string& line) { return line.contains(part); });
   }
-  size_t members_named_by(uint64_t id) {
+  wire::Welcome welcome_of(uint64_t id) {
     TestClient client(c(), id);
     client.send(wire::Hello());
     c().settle();
-    return client.last<wire::Welcome>().value().members.size();
+    return client.last<wire::Welcome>().value();
   }
+  size_t members_named_by(uint64_t id) { return welcome_of(id).members.size(); }
   std::string recorded_address(uint64_t at, uint64_t id) {
     return raft::find_member(c().node(at).raft().membership(), NodeId(id))->peer_address;
   }
@@ -169,6 +171,47 @@ TEST_F(SwappedDisks, MB_13_ACopyOfTheOnlyVoterNeverLeadsItsLearner) {
   EXPECT_EQ(c().node(2).raft().term(), term);
 }
 
+TEST_F(SwappedDisks, MB_13_ACopyThatNoRefusalReachesIsIgnoredAndReported) {
+  start_three();
+  const Term term = c().node(lead_).raft().term();
+  const uint64_t copy = c().start_copy(second_);
+  wire::PeerEnvelope from_copy;
+  c().loses = [&](uint64_t from, std::string_view frame) {
+    wire::DecodeError error;
+    const wire::PeerFrame decoded = wire::decode_peer_frame(Bytes::copy(frame), {}, &error).value();
+    if (from == copy && decoded.envelope.to == NodeId(lead_)) from_copy = decoded.envelope;
+    const auto* contact = std::get_if<wire::PeerContact>(&decoded.body);
+    return contact != nullptr && contact->reason == wire::ContactReason::is_copy;
+  };
+  c().run(15 * kNsPerSecond);
+  EXPECT_TRUE(reports(lead_, server::Trouble::copied));
+  // Other copies have elected it.
+  const raft::Message heartbeat{from_copy.from, from_copy.to, Term(term.value + 5),
+                                raft::AppendRequest()};
+  c().node(lead_).peer_frame(wire::encode_peer_frame(from_copy, {heartbeat}), c().now());
+  c().run(kNsPerSecond);
+  EXPECT_EQ(c().node(lead_).raft().term(), term);
+  c().kill(copy);
+  c().run(30 * kNsPerSecond);
+  EXPECT_EQ(status(lead_)["health"], "ok");
+  c().loses = nullptr;
+}
+
+// A cloned machine has the original's settings, and all answers go to the original.
+TEST_F(SwappedDisks, MB_14_AMemberNamesNoOthersUntilItGetsAMessage) {
+  start_three();
+  c().kill(second_);
+  c().isolate(second_);
+  c().start(second_);
+  c().run(5 * kNsPerSecond);
+  EXPECT_EQ(members_named_by(second_), 0u);
+  c().isolate(second_, false);
+  c().run(kNsPerSecond);
+  c().isolate(second_);
+  c().run(5 * kNsPerSecond);
+  EXPECT_EQ(members_named_by(second_), 3u);
+}
+
 TEST_F(SwappedDisks, MB_14_ACopyNamesNoMembersToClients) {
   start_three();
   const uint64_t copy = c().start_copy(second_);
@@ -219,15 +262,35 @@ TEST_F(SwappedDisks, MB_15_TwoMembersMoveAtOnceAndOneOfThemLeads) {
       EXPECT_EQ(recorded_address(at, id), c().options(id).peer_advertise) << at;
 }
 
+// Behind NAT, a member works at its recorded address, and not at the one that it announces.
+TEST_F(SwappedDisks, MB_15_AnAddressWithoutAnAnswerIsNotPassedOn) {
+  start_three();
+  const std::string address = recorded_address(lead_, third_);
+  wire::PeerEnvelope envelope{{}, NodeId(third_), NodeId(second_), {}};
+  ASSERT_TRUE(Uuid::parse(status(third_)["cluster"].get<std::string>(), &envelope.cluster));
+  ASSERT_TRUE(Uuid::parse(status(third_)["incarnation"].get<std::string>(), &envelope.incarnation));
+  const wire::PeerContact hello{"tcp://10.0.9.9:7101", wire::ContactReason::hello, Index(60'000),
+                                ""};
+  for (int i = 0; i < 2; ++i) {
+    c().node(second_).peer_frame(wire::encode_peer_contact(envelope, hello), c().now());
+    c().run(5 * kNsPerSecond);
+  }
+  ASSERT_TRUE(says(second_, "is at tcp://10.0.9.9:7101 now"));
+  c().kill(third_);
+  c().run(10 * kNsPerSecond);
+  EXPECT_EQ(recorded_address(lead_, third_), address);
+}
+
 // --- the first member of a cluster that has grown -----------------------------------------------
 
 class WipedFounder : public SwappedDisks {
  protected:
   // Whether a frame of the next seconds would make the empty node join.
   bool is_called(const server::Options& options) {
+    const Uuid cluster = *server::founded_cluster(options, Uuid());
     bool called = false;
     c().loses = [&](uint64_t, std::string_view frame) {
-      called = called || server::call_to_founder(Bytes::copy(frame), options);
+      called = called || server::call_to_founder(Bytes::copy(frame), options.id, cluster);
       return false;
     };
     c().run(3 * kNsPerSecond);
@@ -271,6 +334,7 @@ TEST_F(WipedFounder, RC_11_LeavesServiceAfterALaterCall) {
     EXPECT_FALSE(c().node(1).serving());
     EXPECT_TRUE(reports(1, server::Trouble::second_cluster));
     EXPECT_TRUE(says(1, "empty its data directory"));
+    EXPECT_EQ(welcome_of(1).cluster, welcome_of(2).cluster);  // a client goes on to the others
     EXPECT_NE(leader(), 0u);
   }
 }

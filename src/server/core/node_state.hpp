@@ -63,7 +63,7 @@ enum class Trouble : uint8_t {
   copy,              // another process runs as this member (members/copies.hpp)
   second_cluster,    // this node has bootstrapped a cluster, but is a member of another
 };
-constexpr size_t kTroubles = 36;
+constexpr size_t kTroubles = 37;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

@@ -247,7 +247,7 @@ Result<raft::BootImage> boot_image(storage::DataDir& dir, const Options& options
   if (image.snapshot || !image.entries.empty() || image.hard_state.term) return image;
   if (joins(options) || dir.healing() != nullptr) return join_image(dir);
   RCS_ASSIGN(founded, founded_cluster(options, dir.identity().incarnation));
-  if (founded != dir.identity().cluster)
+  if (founded != dir.identity().cluster || dir.identity().joined)
     return {RAFTCS_ERR_BAD_STATE,
             "the data directory '" + options.data_dir + "' is empty and was made for cluster " +
                 dir.identity().cluster.hex() +

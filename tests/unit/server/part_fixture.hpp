@@ -6,6 +6,7 @@
 
 #include "raft/membership.hpp"
 #include "server/core/clients.hpp"
+#include "tests/support/node_process.hpp"
 
 namespace raftcs::server {
 
@@ -37,8 +38,8 @@ struct TestOwner {
 
 struct Part {
   explicit Part(const Options& options = {})
-      : node(options, {.cluster = {}, .node = NodeId(1), .incarnation = {}}, image_of_one(), {},
-             now),
+      : node(options, {.cluster = {}, .node = NodeId(1), .incarnation = {}}, image_of_one(),
+             environment(), now),
         clients(node) {}
 
   template <class Class = Node>
@@ -63,6 +64,13 @@ struct Part {
     }
   }
 
+  NodeEnvironment environment() {
+    NodeEnvironment with_random;
+    with_random.random = &random;
+    return with_random;
+  }
+
+  test::SeededRandom random{1};
   Mono now{kNsPerSecond};
   NodeState node;
   Clients clients;

@@ -485,6 +485,7 @@ TEST_F(StateFilesTest, AreCheckedWithTheLog) {  // raftcs log verify
 TEST(StateFiles, ANewClusterNeedsAllItsMembersForADecoupledService) {
   NodeHarness cluster(
       3, [](server::Options& o) { o.auto_services = true; }, StateFilesTest::types());
+  cluster.run(300 * kMs);  // all have greeted each other, and none leads yet
   cluster.kill(3);
   const uint64_t leader = cluster.wait_for_leader();
   ASSERT_NE(leader, 0u);

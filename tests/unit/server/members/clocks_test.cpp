@@ -152,6 +152,7 @@ TEST_F(WrongLeaderTest, LearnsTheMajoritysTimeFromAFollowerAfterARestart) {
 
 TEST_F(WrongLeaderTest, AdmitsThatItCannotTellWithoutAMajority) {
   found(3);
+  c().run(300 * kMs);  // all have greeted each other, and none leads yet
   c().kill(3);
   c().wall_ahead_ms[1] = kErrorMs;
   const uint64_t id = leader();

@@ -212,8 +212,8 @@ TEST_F(FoundingTest, MB_08_AnEmptyMemberDoesNotVoteForALogUntilItsDiskIsRecorded
     c().run(10 * kMs);
     ASSERT_FALSE(anybody_serves()) << i;
   }
-  EXPECT_NE(health(2).find("Start the members that are missing"), std::string::npos) << health(2);
-  EXPECT_NE(health(2).find("force-new-cluster"), std::string::npos);
+  EXPECT_NE(health(2).find("waits for member 1"), std::string::npos) << health(2);
+  EXPECT_TRUE(c().admin(2, "status").json.contains("force-new-cluster"));
   c().start(1);
   ASSERT_TRUE(c().run_until([&] { return anybody_serves(); }, 10 * kNsPerSecond));
   bind();

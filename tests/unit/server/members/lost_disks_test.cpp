@@ -239,6 +239,7 @@ TEST_F(MembershipTest, MB_08_TwoOfThreeWithoutTheirDisksFoundNoOtherCluster) {
   client.command(1, 1);
   c().run(kNsPerSecond);
   const uint64_t third = leader();
+  const Term term = c().node(third).raft().term();
   for (uint64_t id = 1; id <= 3; ++id)
     if (id != third) c().kill(id), c().wipe(id);
   for (uint64_t id = 1; id <= 3; ++id)
@@ -250,7 +251,9 @@ TEST_F(MembershipTest, MB_08_TwoOfThreeWithoutTheirDisksFoundNoOtherCluster) {
   for (uint64_t id = 1; id <= 3; ++id) {
     if (id == third) continue;
     EXPECT_EQ(standing(id), "refused");
-    EXPECT_EQ(c().node(id).raft_status().vote, NodeId()) << "it voted";
+    // Its former disk may have voted in the leader's term (LR-14).
+    EXPECT_EQ(c().node(id).raft().term(), term) << "it voted";
+    EXPECT_EQ(c().node(id).raft_status().vote, NodeId(third));
   }
 }
 

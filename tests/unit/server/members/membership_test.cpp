@@ -306,6 +306,7 @@ TEST(Joining, AnInterruptedStartNeverFoundsACluster) {
     ASSERT_TRUE(dir.is_ok()) << dir.status().text();
   }  // it ends before its first write
   options.join.clear();
+  options.join_cluster = {};
   auto dir = server::open_data_dir(disk, options, random, nullptr);
   ASSERT_TRUE(dir.is_ok());
   auto image = server::boot_image(**dir, options);

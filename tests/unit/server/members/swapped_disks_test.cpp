@@ -120,7 +120,7 @@ TEST_F(SwappedDisks, LR_14_ASecondRollbackDuringTheRepairIsNoticedToo) {
 
 // The hint of its refusal is then not below the leader's match.
 TEST_F(SwappedDisks, LR_14_ALongerLogOfAnEarlierTermIsRepairedToo) {
-  start_three();
+  start_three([](server::Options& options) { options.bounds.pipelined_batches = 100; });
   TestClient client(c(), lead_);
   ASSERT_TRUE(client.create(1, 100));
   c().isolate(lead_);
@@ -234,6 +234,13 @@ TEST_F(SwappedDisks, AMemberThatMissedAMoveRefusesNeitherItsMemberNorStaysBehind
   ASSERT_EQ(recorded_address(lead_, second_), c().options(moved).peer_advertise);
   c().isolate(lead_);
   c().isolate(third_, false);
+  // The two would otherwise be a majority of the configuration that they know.
+  c().loses = [&](uint64_t from, std::string_view frame) {
+    wire::DecodeError error;
+    return from == second_ &&
+           std::holds_alternative<wire::RaftMessages>(
+               wire::decode_peer_frame(Bytes::copy(frame), {}, &error).value().body);
+  };
   c().start(second_);
   c().run(3 * kNsPerSecond);
   c().isolate(lead_, false);

@@ -171,6 +171,7 @@ TEST_F(LevelFloorTest, AFollowerWhoseApplyThreadIsBusyDelaysNothing) {
 
 TEST_F(LevelFloorTest, AWitnessCountsTowardsTheQuorum) {
   bootstrap([](server::Options& options) { options.cluster.at(2).witness = true; });
+  c().run(300 * kMs);  // all have greeted each other, and none leads yet
   c().kill(2);
   ASSERT_EQ(leader(), 1u);
   c().run(5 * kNsPerSecond);  // kLevelPatienceNs

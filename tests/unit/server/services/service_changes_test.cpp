@@ -142,6 +142,7 @@ struct Decoupled : raftcs_sm::StateMachine {
 
 TEST(LevelsTest, ANewClusterRaisesItsLevelWhenItsLastMemberStarts) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
+  c.run(300 * kMs);  // all have greeted each other, and none leads yet
   c.kill(3);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
@@ -162,6 +163,7 @@ TEST(LevelsTest, ANewClusterRaisesItsLevelWhenItsLastMemberStarts) {
 TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; },
                 {raftcs_sm::type_of<Decoupled>()});
+  c.run(300 * kMs);  // all have greeted each other, and none leads yet
   c.kill(3);
   c.run(10 * kNsPerSecond);
   const uint64_t first = c.wait_for_leader();
@@ -191,6 +193,7 @@ TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
 // A new cluster creates its default services only while it has no service.
 TEST(FirstServicesTest, AreCreatedBeforeAConcurrentlyRequestedService) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
+  c.run(300 * kMs);  // all have greeted each other, and none leads yet
   c.kill(3);  // the leader waits for member 3, which leaves time for the request
   ASSERT_TRUE(
       c.run_until([&] { return c.node(1).serving() || c.node(2).serving(); }, 10 * kNsPerSecond));

@@ -94,8 +94,8 @@ TEST_F(UpgradesTest, AMemberThatReportsNoVersionsBlocksTheUpgrade) {
   const auto refused = upgrade();
   EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
   EXPECT_TRUE(says(refused, "member " + std::to_string(silent) +
-                                " does not report its plugin versions: it is down or runs an older "
-                                "release; start it with this release"))
+                                " does not report its plugin versions: it is down or still loading "
+                                "a plugin"))
       << refused.status.text();
   c_.hold_apply(silent, false);
   EXPECT_TRUE(upgrade().status.is_ok());
@@ -194,8 +194,9 @@ TEST(MemberOffers, ANewServiceStartsAtTheHighestCommonVersion) {
     return server::first_version("t", all).value();
   };
   EXPECT_EQ(first({offer(1, 1, 3), offer(2, 2, 4)}), 3u);
-  EXPECT_EQ(first({offer(1, 1, 3), offer(2, 2, 4), offer(3, 0, 0)}), 2u) << "it may get any file";
-  EXPECT_EQ(first({offer(1, 1, 3), {NodeId(2)}}), 1u);
+  EXPECT_EQ(first({offer(1, 3, 3), {NodeId(2)}}), 3u);
+  EXPECT_EQ(server::first_version("t", {offer(1, 1, 3), {NodeId(2)}}).status().code(),
+            RAFTCS_ERR_BAD_STATE);
   EXPECT_EQ(first({offer(1, 0, 0)}), 0u) << "nobody has the type";
   const auto none = server::first_version("t", {offer(1, 1, 2), offer(2, 3, 4)});
   EXPECT_EQ(none.status().text(),

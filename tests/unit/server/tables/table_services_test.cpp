@@ -19,7 +19,7 @@ TEST(TableServices, KeepTheirInvariantsThroughWritesAndAChangeOfLeader) {
   ASSERT_EQ(cluster.wait_for_leader(), second);
   TestTool after(cluster, second);
   after.write();
-  EXPECT_EQ(after.listed("state", 0), head + 1);
+  EXPECT_EQ(after.listed("state", 0), head + 2);  // the new leader has renewed the feed's id
 }
 
 // Without code, each command fails in a transaction of its own, and needs no worker.

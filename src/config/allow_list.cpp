@@ -76,6 +76,16 @@ Status add_line(std::string_view line, AllowList* list) {
   return {};
 }
 
+Grant common_roles(const Grant& one, const Grant& other) {
+  Grant common{one.name, static_cast<uint8_t>(one.roles & other.roles), {}};
+  for (const Grant* grant : {&one, &other})
+    for (const auto& [service, roles] : grant->services)
+      for (const Role role : {Role::read, Role::write})
+        if (one.has(role, service) && other.has(role, service))
+          common.services[service] |= static_cast<uint8_t>(role);
+  return common;
+}
+
 void append(std::string* list, const std::string& word) {
   *list += (list->empty() ? "" : ",") + word;
 }
@@ -150,6 +160,17 @@ std::set<CurveKey> peers_of(const AllowList& list) {
   for (const auto& [key, grant] : list)
     if (grant.has(Role::peer)) keys.insert(key);
   return keys;
+}
+
+AllowList common_grants(const AllowList& one, const AllowList& other) {
+  AllowList list;
+  for (const auto& [key, grant] : one) {
+    const auto found = other.find(key);
+    if (found == other.end() || found->second.name != grant.name) continue;
+    Grant common = common_roles(grant, found->second);
+    if (common.roles != 0 || !common.services.empty()) list.emplace(key, std::move(common));
+  }
+  return list;
 }
 
 }  // namespace raftcs::config

@@ -47,6 +47,8 @@ using AllowList = std::map<CurveKey, Grant>;
 Result<AllowList> parse_allow_list(std::string_view text);
 std::set<CurveKey> keys_of(const AllowList& list);
 std::set<CurveKey> peers_of(const AllowList& list);
+// The permissions that both lists give. A key with different names in them has none.
+AllowList common_grants(const AllowList& one, const AllowList& other);
 
 // Splits a user-written file into lines, without surrounding blanks, comments, a byte order mark or
 // carriage returns. Empty lines stay, so that line numbers are right.

@@ -111,11 +111,6 @@ Result<CurveKey> read_secret_key(const std::string& path) {
           path + ": every user on this machine may read this secret key. Run: chmod o= " + path};
 }
 
-Result<std::vector<CurveKey>> read_keys(std::string_view list) {
-  RCS_ASSIGN(found, KeyList::read(list));
-  return found.keys();
-}
-
 Result<KeyList> KeyList::read(std::string_view list) {
   KeyList all;
   for (const std::string& item : split_list(list)) {
@@ -130,11 +125,16 @@ Result<KeyList> KeyList::read(std::string_view list) {
   return all;
 }
 
-void KeyList::read_again() {
+std::vector<Status> KeyList::read_again() {
+  std::vector<Status> errors;
   for (Item& item : items_) {
     if (item.path.empty()) continue;
-    if (auto found = read_file_of_keys(item.path)) item.keys = std::move(*found);
+    if (auto found = read_file_of_keys(item.path))
+      item.keys = std::move(*found);
+    else
+      errors.push_back(found.status());
   }
+  return errors;
 }
 
 std::vector<CurveKey> KeyList::keys() const {
@@ -145,13 +145,16 @@ std::vector<CurveKey> KeyList::keys() const {
 
 Result<AllowList> read_allow_list(const std::string& path) {
   RCS_ASSIGN(text, read_permitted_file(path));
-  if (is_world_accessible(S_IWOTH, path))
-    return {RAFTCS_ERR_INVALID_ARGUMENT,
-            path + ": every user on this machine may write to this allow list, and so become an " +
-                "administrator. Run: chmod o-w " + path};
   auto list = parse_allow_list(text);
   if (!list) return list.status().with_context(path);
   return list;
+}
+
+Status check_allow_list_mode(const std::string& path) {
+  if (!is_world_accessible(S_IWOTH, path)) return {};
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          path + ": every user on this machine may write to this allow list, and so become an " +
+              "administrator. Run: chmod o-w " + path};
 }
 
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key) {

@@ -13,18 +13,18 @@ namespace raftcs::config {
 
 // Reads a file that must contain exactly one key, and that others may not read.
 Result<CurveKey> read_secret_key(const std::string& path);
-// `list` is KEY_OR_PATH[,KEY_OR_PATH...]. A file may contain several keys, one per line.
-Result<std::vector<CurveKey>> read_keys(std::string_view list);
-// Refuses a file that others may write.
 Result<AllowList> read_allow_list(const std::string& path);
+// Refuses a file that others may write. Such a list must grant nothing.
+Status check_allow_list_mode(const std::string& path);
 
-// The keys of such a list, for a program that runs while they are rotated.
+// The keys of a list KEY_OR_PATH[,KEY_OR_PATH...], for a program that runs while they are rotated.
+// A file may contain several keys, one per line.
 class KeyList {
  public:
   static Result<KeyList> read(std::string_view list);
   // A file that is missing or malformed keeps its keys, because it may be in the middle of a
-  // change.
-  void read_again();
+  // change. Returns the errors of such files.
+  std::vector<Status> read_again();
   std::vector<CurveKey> keys() const;
 
  private:

@@ -43,7 +43,7 @@ Cluster::Cluster(boost::asio::io_context& io, raftcs::Config config,
   clients_.reserve(kClients);
   for (size_t i = 0; i < kClients; ++i) clients_.emplace_back(config_, pump_).open();
   wait_for_events();
-  close_idle_sessions();
+  close_idle_sessions(kIdleCheckPeriod);
 }
 
 bool Cluster::is_connected() const {
@@ -89,12 +89,20 @@ std::variant<Cluster::Lease, Answer> Cluster::lease_session(const Grant* token,
                  "not_applied");
 }
 
-void Cluster::close_idle_sessions() {
-  idle_check_.expires_after(kIdleCheckPeriod);
+void Cluster::restrict_sessions(SessionRule is_allowed) {
+  is_session_allowed_ = std::move(is_allowed);
+  close_idle_sessions(Clock::duration::zero());
+}
+
+void Cluster::close_idle_sessions(Clock::duration after) {
+  idle_check_.expires_after(after);  // cancels the wait in progress
   idle_check_.async_wait([this](const boost::system::error_code& error) {
     if (error) return;
-    close_idle_sessions();
-    close_sessions(token_sessions_.take_idle(Clock::now()));
+    close_idle_sessions(kIdleCheckPeriod);
+    std::vector<Lease> unused = token_sessions_.take_idle(Clock::now());
+    for (Lease& revoked : token_sessions_.take_revoked(is_session_allowed_))
+      unused.push_back(std::move(revoked));
+    close_sessions(std::move(unused));
   });
 }
 

@@ -36,6 +36,7 @@ class Cluster {
   // The reply lives as long as the call.
   using Done = std::function<void(const Reply&)>;
   using Lease = TokenSessions<raftcs::Client>::Lease;  // null: the shared sessions
+  using SessionRule = std::function<bool(const std::string& token_id, const std::string& service)>;
 
   // Throws raftcs::Error for invalid settings. `timeout` covers a request with all its retries.
   Cluster(boost::asio::io_context& io, raftcs::Config config, std::chrono::milliseconds timeout);
@@ -48,6 +49,8 @@ class Cluster {
   // Returns the token's own session for the service, or the response if it cannot have one. Without
   // a token, the lease is null.
   std::variant<Lease, Answer> lease_session(const Grant* token, const std::string& service);
+  // Ends the tokens' sessions that the rule does not allow, once their requests have replies.
+  void restrict_sessions(SessionRule is_allowed);
 
   // Gives the commands of this service a session of their own. In a shared one, commands
   // for other services would wait behind them.
@@ -89,7 +92,7 @@ class Cluster {
   void send(const RequestPointer& request);
   void ended(const RequestPointer& request, const Reply& reply);
   void wait_for_events();
-  void close_idle_sessions();
+  void close_idle_sessions(Clock::duration after);
   void close_sessions(std::vector<Lease> sessions);
 
   boost::asio::io_context& io_;
@@ -101,6 +104,7 @@ class Cluster {
   std::string isolation_failure_;                          // as last logged
   std::optional<WatchClient> watch_client_;
   TokenSessions<raftcs::Client> token_sessions_;
+  SessionRule is_session_allowed_ = [](const std::string&, const std::string&) { return true; };
   std::vector<Lease> closing_;
   boost::asio::steady_timer idle_check_{io_};
   size_t next_client_ = 0;

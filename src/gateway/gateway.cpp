@@ -44,8 +44,7 @@ Answer health_answer(const Cluster& cluster, bool has_reload_failed) {
   json["healthy"] = true;
   if (has_reload_failed)
     json["warning"] =
-        "The last reload failed, so the earlier tokens and certificate are still in force. The "
-        "gateway's log says why.";
+        "The last reload has refused the tokens or the certificate. The gateway's log says why.";
   if (cluster.is_connected()) return {.type = kJsonType, .body = text_of(json) + "\n"};
   return problem(503,
                  "The gateway has no session with a leader. Check its endpoints and keys, and run "
@@ -285,6 +284,9 @@ void Gateway::set_tokens(Tokens tokens) {
   for (Streams* all : {subscriptions_.get(), live_queries_.get()})
     for (auto& [source, request] : *all)
       if (auto refused = authorize(&request)) source->refuse(std::move(*refused));
+  cluster_.restrict_sessions([this](const std::string& token_id, const std::string& service) {
+    return tokens_->may_use(token_id, service);
+  });
 }
 
 template <class Source>

@@ -47,7 +47,8 @@ class Gateway {
         names_(std::move(names)),
         user_(std::move(user)) {}
 
-  void set_tokens(Tokens tokens);  // ends the streams that they no longer allow
+  const std::optional<Tokens>& tokens() const { return tokens_; }
+  void set_tokens(Tokens tokens);  // ends the streams and sessions that they no longer allow
   void set_reload_failed(bool has_failed) { has_reload_failed_ = has_failed; }  // for /health
 
   // Accepts or rejects a request by its head, before the body is read.

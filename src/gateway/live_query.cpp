@@ -147,7 +147,10 @@ void LiveQuery::refuse(Answer answer) {
 // A write can end the connection, and with it the watch whose handler is running.
 void LiveQuery::wake_later() {
   boost::asio::post(cluster_.io(), [weak = weak_from_this()] {
-    if (const auto self = weak.lock(); self != nullptr && self->wake_) self->wake_();
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    if (self->refusal_) self->end();  // A reader that stalls must not keep its token's session.
+    if (self->wake_) self->wake_();
   });
 }
 

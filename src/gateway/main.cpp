@@ -65,9 +65,7 @@ void check_secret_file(const std::string& path) {
                                      path);
 }
 
-std::optional<gateway::Tokens> read_tokens(const std::string& path) {
-  if (path.empty()) return std::nullopt;
-  check_secret_file(path);
+gateway::Tokens read_tokens(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text;
   for (std::string line; std::getline(file, line);) text += line + '\n';
@@ -80,8 +78,10 @@ std::optional<gateway::Tokens> read_tokens(const std::string& path) {
 
 // A reload may revoke the last token, but a start without any is a mistake.
 std::optional<gateway::Tokens> read_first_tokens(const std::string& path) {
-  std::optional<gateway::Tokens> tokens = read_tokens(path);
-  if (tokens && tokens->empty())
+  if (path.empty()) return std::nullopt;
+  check_secret_file(path);
+  gateway::Tokens tokens = read_tokens(path);
+  if (tokens.empty())
     throw Failure(tools::kUsage, path + ": it has no token, so every request would be refused");
   return tokens;
 }
@@ -152,20 +152,40 @@ class Program {
     });
   }
 
-  // Certificates and tokens change while it serves. On failure the old ones stay in force.
+  // Each file counts on its own, so that a fault in one cannot keep a revoked token in force.
   void read_files_again() {
+    const bool has_tokens = options_.tokens.empty() || reload_tokens();
+    const bool has_certificate = reload_certificate();
+    gateway_.set_reload_failed(!has_tokens || !has_certificate);
+    if (has_tokens && has_certificate) say("tokens and certificate were reloaded");
+  }
+
+  bool reload_tokens() {
+    std::optional<gateway::Tokens> listed;
     try {
-      std::optional<gateway::Tokens> tokens = read_tokens(options_.tokens);
-      listener_.set_tls(read_certificate(options_));
-      if (tokens && tokens->empty())
+      listed = read_tokens(options_.tokens);
+      if (listed->empty())
         say(options_.tokens +
             " has no token, so requests are refused until you add one and reload");
-      if (tokens) gateway_.set_tokens(std::move(*tokens));
-      gateway_.set_reload_failed(false);
-      say("tokens and certificate were reloaded");
+      check_secret_file(options_.tokens);
+      gateway_.set_tokens(*listed);
+      return true;
     } catch (const Failure& failure) {
-      gateway_.set_reload_failed(true);
-      say(std::string("nothing was changed: ") + failure.what());
+      if (listed) gateway_.set_tokens(gateway_.tokens()->common_with(*listed));
+      say(std::string(listed ? "only the removals from the tokens are in force: "
+                             : "the earlier tokens stay in force: ") +
+          failure.what());
+      return false;
+    }
+  }
+
+  bool reload_certificate() {
+    try {
+      listener_.set_tls(read_certificate(options_));
+      return true;
+    } catch (const Failure& failure) {
+      say(std::string("the earlier certificate stays in force: ") + failure.what());
+      return false;
     }
   }
 

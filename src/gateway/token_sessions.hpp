@@ -44,15 +44,22 @@ class TokenSessions {
 
   // Removes the sessions that are to be closed. Call it regularly.
   std::vector<Lease> take_idle(Time now) {
-    return take_if([now](const Lease& session) {
+    return take_if([now](const Key&, const Lease& session) {
       const bool is_leased = session.use_count() > 1;
       if (!session->last_used) return !is_leased;
       if (is_leased) session->last_used = now;
       return now - *session->last_used >= kTokenSessionIdleMax;
     });
   }
+  // Removes those for which `is_allowed(token_id, service)` is false, unless they are in use.
+  template <class Rule>
+  std::vector<Lease> take_revoked(const Rule& is_allowed) {
+    return take_if([&](const Key& key, const Lease& session) {
+      return session.use_count() == 1 && !is_allowed(key.first, key.second);
+    });
+  }
   std::vector<Lease> take_all() {
-    return take_if([](const Lease&) { return true; });
+    return take_if([](const Key&, const Lease&) { return true; });
   }
 
  private:
@@ -62,7 +69,7 @@ class TokenSessions {
   std::vector<Lease> take_if(const Predicate& is_taken) {
     std::vector<Lease> taken;
     std::erase_if(sessions_, [&](const auto& entry) {
-      if (!is_taken(entry.second)) return false;
+      if (!is_taken(entry.first, entry.second)) return false;
       taken.push_back(entry.second);
       return true;
     });

@@ -13,6 +13,7 @@ namespace gateway {
 namespace {
 
 constexpr size_t kTokenBytesMin = 16;
+constexpr size_t kTokenDigestBytes = 32;  // with which a token's id begins
 constexpr std::string_view kBlanks = " \t\r";
 
 std::string_view take_word(std::string_view& rest, std::string_view ends) {
@@ -36,6 +37,16 @@ bool add_role(std::string_view word, Grant& grant) {
   const std::string_view service = word.substr(colon + 1);
   if (!service.empty()) grant.services[std::string(service)] |= bit;
   return !service.empty();
+}
+
+Grant common_roles(const Grant& one, const Grant& other) {
+  Grant common{one.name, static_cast<uint8_t>(one.roles & other.roles), {}, one.token_id};
+  for (const Grant* grant : {&one, &other})
+    for (const auto& [service, roles] : grant->services)
+      for (const Role role : {Role::read, Role::write})
+        if (one.has(role, service) && other.has(role, service))
+          common.services[service] |= static_cast<uint8_t>(role);
+  return common;
 }
 
 }  // namespace
@@ -94,6 +105,25 @@ std::shared_ptr<const Grant> Tokens::find(std::string_view authorization) const 
   authorization.remove_prefix(kScheme.size());
   const auto found = grants_.find(digest(take_word(authorization, kBlanks)));
   return found == grants_.end() ? nullptr : found->second;
+}
+
+const Grant* Tokens::find_id(const std::string& token_id) const {
+  const auto found = grants_.find(token_id.substr(0, kTokenDigestBytes));
+  return found != grants_.end() && found->second->token_id == token_id ? found->second.get()
+                                                                       : nullptr;
+}
+
+bool Tokens::may_use(const std::string& token_id, std::string_view service) const {
+  const Grant* grant = find_id(token_id);
+  return grant != nullptr && (grant->has(Role::read, service) || grant->has(Role::write, service));
+}
+
+Tokens Tokens::common_with(const Tokens& other) const {
+  Tokens common;
+  for (const auto& [key, grant] : grants_)
+    if (const Grant* listed = other.find_id(grant->token_id))
+      common.grants_.emplace(key, std::make_shared<Grant>(common_roles(*grant, *listed)));
+  return common;
 }
 
 }  // namespace gateway

@@ -37,9 +37,14 @@ class Tokens {
   // Looks up an Authorization header. Returns null for a missing or unknown token.
   std::shared_ptr<const Grant> find(std::string_view authorization) const;
   bool empty() const { return grants_.empty(); }
+  // Whether the token is listed under the same name, with any role for the service.
+  bool may_use(const std::string& token_id, std::string_view service) const;
+  // The permissions that both sets give. A token with different names in them has none.
+  Tokens common_with(const Tokens& other) const;
 
  private:
   std::optional<std::string> add(std::string_view line);
+  const Grant* find_id(const std::string& token_id) const;
 
   // Keyed by digest, so that the time of a lookup reveals nothing about a token.
   std::unordered_map<std::string, std::shared_ptr<const Grant>> grants_;

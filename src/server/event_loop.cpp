@@ -322,8 +322,8 @@ void RealServer::take_outbox(Mono now) {
   if (box.security) {
     sockets_->set_keys(box.security->keys, box.security->to_peers);
     node_->set_access(box.security->allows);
-    log(RAFTCS_LOG_INFO, "keys were reloaded");
   }
+  if (box.reload && box.reload->is_ok()) log(RAFTCS_LOG_INFO, "keys were reloaded");
   if (box.reload) node_->keys_reloaded(*box.reload);
   if (box.stop) node_->begin_stop(now);
 }

@@ -40,7 +40,7 @@ class Node {
   void client_frame(net::ConnId conn, const Bytes& frame, Mono now, const CurveKey& key = {});
   // Who may do what; null: everybody everything.
   void set_access(Access::List list);
-  void keys_reloaded(const Status& result);  // not OK: the earlier keys stay in force
+  void keys_reloaded(const Status& result);  // not OK: a file was refused
   void client_gone(net::ConnId conn);  // a send to it failed
   void listening(const Status& status);  // not OK: why nobody else can connect
   void key_refused(const net::RefusedKey& refused, Mono now);  // a connection was turned away

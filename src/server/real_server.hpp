@@ -78,14 +78,7 @@ class RealServer final : public Server {
   }
   std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
   std::shared_ptr<LocalQueries> direct_reads() const override;
-  Status reload() override {
-    const Result<Security> security = read_keys();
-    outbox_.post([&](Handed& o) {
-      if (security) o.security = *security;
-      o.reload = security.status();
-    });
-    return security.status();
-  }
+  Status reload() override;
   void admin(const std::string& verb, const std::string& args,
              std::function<void(AdminResult)> done) override {
     if (verb == "metrics") return metrics(std::move(done));
@@ -96,7 +89,7 @@ class RealServer final : public Server {
   void log(int level, const std::string& line) {
     if (observer_ != nullptr) observer_->log(level, line);
   }
-  Result<Security> read_keys();
+  Status check_key_paths();
   void metrics(std::function<void(AdminResult)> done);
   Status start_monitor();
   Status bind_sockets();
@@ -131,7 +124,7 @@ class RealServer final : public Server {
   const std::shared_ptr<CheckSink>& checks_ = host_->checks;
   const std::unique_ptr<sys::FileSystem>& fs_ = host_->fs;
   Plugins& plugins_ = host_->plugins;
-  Security security_;  // as loaded at startup
+  Security security_;  // [start() and reload()] as last loaded
   Observer* observer_;
   std::unique_ptr<NewPlugins> new_plugins_;  // null without a plugins directory
   std::unique_ptr<Monitor> monitor_;         // null if monitoring is disabled

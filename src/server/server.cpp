@@ -70,13 +70,22 @@ void RealServer::metrics(std::function<void(AdminResult)> done) {
   });
 }
 
-Result<Security> RealServer::read_keys() {
+Status RealServer::check_key_paths() {
   // This fails if a path has stayed relative, and the working directory has changed.
   for (const std::string* path : {&options_.security.key, &options_.security.allow})
     if (!path->empty() && !path->starts_with('/')) RCS_TRY(fs_->exists(*path).status());
-  RCS_ASSIGN(security, read_security(options_));
-  if (!security.warning.empty()) log(RAFTCS_LOG_WARNING, security.warning);
-  return security;
+  return Status::ok();
+}
+
+Status RealServer::reload() {
+  Status result = check_key_paths();
+  if (result.is_ok()) result = reload_security(options_, &security_);
+  if (!security_.warning.empty()) log(RAFTCS_LOG_WARNING, security_.warning);
+  outbox_.post([&](Handed& o) {
+    o.security = security_;
+    o.reload = result;
+  });
+  return result;
 }
 
 Status RealServer::bind_sockets() {
@@ -84,7 +93,9 @@ Status RealServer::bind_sockets() {
   o.client_listen = options_.client_listen;
   o.peer_listen = options_.peer_listen;
   o.frame_bytes_max = options_.frame_bytes_max;
-  RCS_ASSIGN(security, read_keys());
+  RCS_TRY(check_key_paths());
+  RCS_ASSIGN(security, read_security(options_));
+  if (!security.warning.empty()) log(RAFTCS_LOG_WARNING, security.warning);
   RCS_TRY(check_exposure(options_));
   RCS_TRY(check_secured_data(*fs_, options_));
   security_ = std::move(security);

@@ -50,7 +50,7 @@ class Server {
   // The same, for LocalQueries::read. Hold it during the call, and the observer even longer: a read
   // keeps its instance alive. Null if the program has registered no type that can be read.
   virtual std::shared_ptr<LocalQueries> direct_reads() const = 0;
-  // Reads keys and the allow-list again. Not OK: those before stay in force.
+  // Reads keys and the allow list again, as reload_security() does. One call at a time.
   virtual Status reload() = 0;
   virtual void admin(const std::string& verb, const std::string& args_json,
                      std::function<void(AdminResult)> done) = 0;

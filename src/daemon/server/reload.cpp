@@ -22,7 +22,7 @@ void Reload::run() const {
                "SIGHUP: " + part.what + ": " + (said.empty() ? "nothing has changed" : said));
     } catch (const std::exception& error) {
       log_line(RAFTCS_LOG_ERROR,
-               "SIGHUP: " + part.what + " stays as it was: " + std::string(error.what()));
+               "SIGHUP: " + part.what + " could not be reloaded: " + std::string(error.what()));
     }
   }
 }

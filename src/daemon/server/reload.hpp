@@ -12,8 +12,8 @@ namespace tools {
 
 class Reload {
  public:
-  // `read` returns a message for the log, or "" if nothing has changed. If it throws, the previous
-  // configuration must remain in force.
+  // `read` returns a message for the log, or "" if nothing has changed. It throws if it refuses
+  // a file, and the other parts are still reloaded.
   void add(std::string what, std::function<std::string()> read);
   void run() const;
 

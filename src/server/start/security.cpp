@@ -1,7 +1,8 @@
 // security.cpp: see security.hpp.
 #include "server/start/security.hpp"
 
-#include "config/key_files.hpp"
+#include <utility>
+#include <vector>
 
 namespace raftcs::server {
 namespace {
@@ -26,32 +27,76 @@ std::string own_key_warning(const Options& o, const net::KeyPair& own,
          own.public_key.text() + " node" + to_string(o.id) + " peer";
 }
 
+Result<net::KeyPair> read_own_keys(const std::string& path) {
+  RCS_ASSIGN(secret, config::read_secret_key(path));
+  auto own = net::key_pair_of(secret);
+  if (!own) return own.status().with_context(path);
+  return own;
+}
+
+Status reload_allow_list(const std::string& path, config::AllowList* list) {
+  constexpr const char* kUnchanged = "the earlier allow list stays in force";
+  auto listed = config::read_allow_list(path);
+  if (!listed) return listed.status().with_context(kUnchanged);
+  // A failed copy leaves an empty file, which would separate all members.
+  if (listed->empty() && !list->empty())
+    return Status(RAFTCS_ERR_MALFORMED, path + ": there is no key in it").with_context(kUnchanged);
+  const Status mode = config::check_allow_list_mode(path);
+  *list = mode.is_ok() ? std::move(*listed) : config::common_grants(*list, *listed);
+  return mode.with_context("only the removals from the allow list are in force");
+}
+
+Security security_from(const Options& options, SecurityContents contents) {
+  Security out;
+  const std::set<CurveKey> peers = config::peers_of(contents.list);
+  std::vector<CurveKey> servers = contents.server_keys.keys();
+  servers.insert(servers.end(), peers.begin(), peers.end());
+  out.to_peers = std::make_shared<const net::Credentials>(
+      net::Credentials{contents.own, std::move(servers), options.security.allows_keyless});
+  out.warning = own_key_warning(options, contents.own, contents.list);
+  if (options.security.asks) {
+    out.keys = net::ServerKeys{contents.own, config::keys_of(contents.list), peers};
+    out.allows = std::make_shared<const config::AllowList>(contents.list);
+  }
+  out.contents = std::move(contents);
+  return out;
+}
+
 }  // namespace
 
 Result<Security> read_security(const Options& options) {
   const SecurityFiles& files = options.security;
-  Security out;
-  if (files.key.empty() && files.allow.empty()) return out;
+  if (files.key.empty() && files.allow.empty()) return Security();
   if (files.key.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "security.allow needs security.key, the server's own; 'raftcs keygen' makes one"};
   if (files.allow.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "security.key needs security.allow: the list of authorized keys and their roles"};
-  RCS_ASSIGN(secret, config::read_secret_key(files.key));
-  const auto own = net::key_pair_of(secret);
-  if (!own) return own.status().with_context(files.key);
+  RCS_ASSIGN(own, read_own_keys(files.key));
   RCS_ASSIGN(list, config::read_allow_list(files.allow));
-  RCS_ASSIGN(servers, config::read_keys(files.server_keys));
-  const std::set<CurveKey> peers = config::peers_of(list);
-  servers.insert(servers.end(), peers.begin(), peers.end());
-  out.to_peers = std::make_shared<const net::Credentials>(
-      net::Credentials{*own, std::move(servers), files.allows_keyless});
-  out.warning = own_key_warning(options, *own, list);
-  if (!files.asks) return out;
-  out.keys = net::ServerKeys{*own, config::keys_of(list), peers};
-  out.allows = std::make_shared<const config::AllowList>(std::move(list));
-  return out;
+  RCS_TRY(config::check_allow_list_mode(files.allow));
+  RCS_ASSIGN(servers, config::KeyList::read(files.server_keys));
+  return security_from(options, {own, std::move(list), std::move(servers)});
+}
+
+Status reload_security(const Options& options, Security* security) {
+  if (!security->contents) return {};
+  SecurityContents contents = *security->contents;
+  Status result;
+  const auto note = [&result](const Status& status) {
+    if (!status.is_ok())
+      result =
+          result.is_ok() ? status : Status(result.code(), result.text() + "; " + status.text());
+  };
+  const Result<net::KeyPair> own = read_own_keys(options.security.key);
+  if (own) contents.own = *own;
+  note(own.status().with_context("the earlier secret key stays in force"));
+  note(reload_allow_list(options.security.allow, &contents.list));
+  for (const Status& error : contents.server_keys.read_again())
+    note(error.with_context("the earlier server keys of a file stay in force"));
+  *security = security_from(options, std::move(contents));
+  return result;
 }
 
 }  // namespace raftcs::server

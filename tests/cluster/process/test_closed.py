@@ -224,16 +224,13 @@ class Modes(Case):
                            folder / 'node.pub', 'kv', 'get', 'colour')
         self.assertIn(f'chmod o= {key}', done.stderr)
 
-    def test_a_reload_keeps_the_old_contents_and_warns_in_health(self):
+    def test_a_reload_of_a_refused_file_warns_in_health(self):
         self.init(1)
         server = self.start_member(1)
         allow = self.files / 'node1/allow'
-        text = allow.read_text()
-        allow.write_text(text.splitlines()[0])
         allow.chmod(0o666)
         server.process.send_signal(signal.SIGHUP)
         self.wait_for_health(1, f'chmod o-w {allow}')
-        allow.write_text(text)
         allow.chmod(0o644)
         server.process.send_signal(signal.SIGHUP)
         support.wait_until(lambda: self.status(1)['health'] == 'ok', 'the end of the warning')

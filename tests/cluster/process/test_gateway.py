@@ -298,14 +298,16 @@ class GatewayTest(unittest.TestCase):
                         'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', key,
                         '-out', certificate, '-subj', '/CN=localhost',
                         '-addext', 'subjectAltName=DNS:localhost'], check=True, capture_output=True)
-        gateway = self.start('--certificate', certificate, '--certificate-key', key)
+        gateway = self.start('--certificate', certificate, '--certificate-key', key,
+                             '--tokens', self.file('tls-tokens', TOKENS))
         trusts = ssl.create_default_context(cafile=certificate)
         client = http.client.HTTPSConnection('localhost', gateway.port, timeout=15, context=trusts)
         for _ in range(2):
-            client.request('GET', '/v1/kv/colour')
+            client.request('GET', '/v1/kv/colour', headers=READER)
             self.assertEqual(client.getresponse().read(), b'blue')
         client.close()
         os.chmod(key, 0o644)
+        self.file('tls-tokens', TOKENS.replace('reader-', 'newest-'))
         gateway.process.send_signal(signal.SIGHUP)
 
         def has_warning():
@@ -314,6 +316,8 @@ class GatewayTest(unittest.TestCase):
 
         self.addCleanup(client.close)
         support.wait_until(has_warning, 'the refusal of a key that others may read')
+        client.request('GET', '/v1/kv/colour', headers=READER)
+        self.assertEqual(client.getresponse().status, 401)
 
     # --- misbehaving clients
 

@@ -115,17 +115,23 @@ class SettingsTest(unittest.TestCase):
         self.tokens.chmod(0o604)
         self.assert_does_not_start(f'chmod o= {link}', '--tokens', str(link))
 
-    def test_a_reload_of_tokens_that_others_may_read_warns_in_health(self) -> None:
+    def test_a_reload_of_tokens_that_others_may_read_only_revokes_and_warns(self) -> None:
+        write_secret(self.tokens, f'{TOKEN} reader read\nkept-{TOKEN} kept read,write\n')
         with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:
-            self.tokens.write_text(f'new-{TOKEN} reader read\n')
-            for mode, fields, status in ((0o644, ['healthy', 'warning'], 200),
-                                         (0o600, ['healthy'], 401)):
+            def status(method: str, token: str) -> int:
+                return int(gateway.ask(method, '/v1/kv/a', Authorization=f'Bearer {token}').status)
+
+            self.assertEqual(status('PUT', f'kept-{TOKEN}'), 204)
+            self.tokens.write_text(f'new-{TOKEN} reader read\nkept-{TOKEN} kept read:kv\n')
+            for mode, fields, of_new in ((0o644, ['healthy', 'warning'], 401),
+                                         (0o600, ['healthy'], 200)):
                 self.tokens.chmod(mode)
                 gateway.process.send_signal(signal.SIGHUP)
                 support.wait_until(lambda: sorted(gateway.ask('GET', '/health').json()) == fields,
                                    'the reload')
-                answer = gateway.ask('GET', '/v1/kv/', Authorization=f'Bearer {TOKEN}')
-                self.assertEqual(answer.status, status)
+                self.assertEqual([status('GET', start + TOKEN) for start in ('', 'kept-', 'new-')],
+                                 [401, 200, of_new])
+                self.assertEqual(status('PUT', f'kept-{TOKEN}'), 403)
 
     def test_signals_work_after_a_failed_reload(self) -> None:
         with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:

@@ -170,6 +170,42 @@ class Keys(unittest.TestCase):
             self.be('bob', ['node'])
             self.assertEqual(self.done(cluster.cli('kv', 'get', 'a')), '3\n')
 
+    def test_no_refused_file_keeps_a_revoked_role_in_force(self) -> None:
+        self.make('node', 'other', 'bob')
+        self.allow(node='peer', bob='read,write')
+        cluster = support.Cluster(1)
+        server = cluster.servers[1]
+        self.give(server, 'node')
+        server.arguments += ['--set', f'security.server_keys={self.path("other.pub")}']
+        self.be('bob', ['node'])
+
+        def reload(said: str) -> None:
+            server.process.send_signal(signal.SIGHUP)
+            server.says(said)
+
+        def assert_roles(*wanted: str) -> None:
+            def roles() -> list[str]:
+                calls = {'read': ('get', 'a'), 'write': ('put', 'a', '1')}
+                return [role for role, call in calls.items()
+                        if cluster.cli('kv', *call).returncode == 0]
+            support.wait_until(lambda: roles() == list(wanted), f'the roles {wanted}', 10)
+
+        with cluster:
+            assert_roles('read', 'write')
+            os.chmod(self.path('node.key'), 0o644)
+            os.remove(self.path('other.pub'))
+            self.allow(bob='read')
+            reload('chmod o= ')
+            assert_roles('read')
+            server.says('other.pub: the file cannot be opened')
+            self.allow(node=None, bob=None)
+            reload('allow: there is no key in it')
+            assert_roles('read')
+            self.allow(node='peer', bob='write,read:other')
+            os.chmod(self.path('allow'), 0o666)
+            reload('only the removals')
+            assert_roles()
+
     def test_rejected_keys_are_logged_once_and_counted(self):
         self.make('node', 'other', 'alice')
         self.allow(node='peer', alice='read')

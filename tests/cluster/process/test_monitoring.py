@@ -148,7 +148,7 @@ class Monitoring(unittest.TestCase):
             with open(path, 'w', encoding='utf-8') as f:
                 f.write('[server]\n' + settings.format('loud'))
             server.process.send_signal(signal.SIGHUP)
-            server.says('SIGHUP: log stays as it was: ', 'debug|info|warning|error')
+            server.says('SIGHUP: log could not be reloaded: ', 'debug|info|warning|error')
             self.assertTrue(server.running())
 
             taken = support.run_server('--id', 1, '--data', os.path.join(cluster.folder, 'other'),

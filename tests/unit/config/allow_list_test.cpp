@@ -86,6 +86,20 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
   EXPECT_TRUE(parse_allow_list(kAlice + " " + std::string(255, 'a') + " read"));
 }
 
+TEST(AllowList, CommonGrantsAreThoseOfBothLists) {
+  const auto common = [](const std::string& one, const std::string& other) {
+    const AllowList list =
+        common_grants(*parse_allow_list(kAlice + one),
+                      *parse_allow_list(kAlice + other + "\n" + kBob + " b read"));
+    EXPECT_FALSE(list.contains(key(kBob)));
+    return list.empty() ? std::string("none") : list.at(key(kAlice)).text();
+  };
+  EXPECT_EQ(common(" a read,peer", " a read,admin"), "read");
+  EXPECT_EQ(common(" a read,write:kv", " a read:sql,write"), "write:kv,read:sql");
+  EXPECT_EQ(common(" a read:kv", " a read:sql"), "none");
+  EXPECT_EQ(common(" a read", " renamed read"), "none");
+}
+
 TEST(CurveKey, RejectsInvalidEncodings) {
   CurveKey out;
   EXPECT_FALSE(CurveKey::parse(std::string(40, '#'), &out));  // over 32 bits

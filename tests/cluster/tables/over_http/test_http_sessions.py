@@ -135,6 +135,25 @@ class Sessions(unittest.TestCase):
         support.wait_until(lambda: self.call('bob', 'user') == 'eve', 'the reload')
         self.assertEqual([self.call(token, 'who') for token in ('ann', 'bob')], ['known', 'nobody'])
 
+    def test_the_session_of_a_revoked_token_ends_at_once(self) -> None:
+        self.start(program(SOURCE + '''
+        def on_session_end(self, ctx: raftcs.Context) -> None:
+            self.logins.pop(ctx.session, None)
+
+        @raftcs.query
+        def present(self) -> list[str]:
+            return [name for _, name in self.logins.scan()]
+'''))
+        for token in 'ann', 'bob', 'phone', 'u0':
+            self.call(token, 'login', f'["{token}"]')
+        events = self.watch('bob')
+        self.assertEqual(events.next()[1], {'result': 'bob'})
+        write_secret(self.tokens, f'{"ann":-<16} ann read\n{"phone":-<16} ann write:kv\n'
+                                  f'{"u0":-<16} renamed read,write\n')
+        self.gateway.process.send_signal(signal.SIGHUP)
+        self.assertEqual(events.next()[1]['status'], 401)
+        support.wait_until(lambda: self.call('ann', 'present') == ['ann'], 'their ends', 20)
+
     def test_a_shared_session_cannot_be_read_until_a_deployment_adds_a_hook(self):
         self.start(PLAIN)
         for method, body in ('login', '["Ann"]'), ('who', ''):

@@ -4,7 +4,8 @@
 #   test-platforms.sh [CHECK...]     by default all, which takes over an hour; CI runs none of them
 #
 #   build      package.sh, with current GCC, CMake and Boost; the next three checks use its output
-#   packages   the packages and the container's command lines, in a minimal root with glibc 2.28
+#   packages   the packages and the container's command lines, in a minimal root with glibc 2.28;
+#              and the gateway's tests on the tarball
 #   aarch64    a cross build under qemu, in one cluster with x86-64 nodes
 #   musl       compiles every source of the product, without linking
 #   git        pip and npm install from a git URL where no library is installed
@@ -37,6 +38,19 @@ check_build() { scripts/package.sh "$work"; }
 check_packages() {
   install_interpreters
   run_isolated test_packages.py
+  test_packaged_gateway
+}
+
+# The packages have another Boost and OpenSSL than the builds that the other tests run.
+test_packaged_gateway() {
+  local unpacked=$work/unpacked test
+  rm -rf "$unpacked"
+  mkdir "$unpacked"
+  tar -xf "$work"/dist/*-linux-x86_64.tar.gz -C "$unpacked" --strip-components=1
+  ln -s lib/raftcs/plugins "$unpacked/plugins-out"
+  for test in tests/cluster/process/test_gateway*.py; do
+    RAFTCS_BUILD_DIR=$unpacked PYTHONPATH=$PWD/tests /usr/bin/python3 "$test" -v
+  done
 }
 
 make_aarch64_root() {

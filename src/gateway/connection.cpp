@@ -114,7 +114,7 @@ Head head_of(const Fields& fields) {
       case http::field::if_none_match:
         append_to_list(head.conditions.if_none_match, value);
         break;
-      case http::field::unknown:
+      default:  // By name, because each release of Beast knows more fields.
         if (boost::beast::iequals(field.name_string(), "Idempotency-Key")) {
           head.repeats_idempotency_key = head.idempotency_key.has_value();
           head.idempotency_key = value;
@@ -123,8 +123,6 @@ Head head_of(const Fields& fields) {
         } else if (boost::beast::iequals(field.name_string(), "Last-Event-ID")) {
           head.last_event_id = value;
         }
-        break;
-      default:
         break;
     }
   }

@@ -42,8 +42,7 @@ Status add_role(std::string_view word, Grant* grant) {
                                   [&](Role each) { return wanted == role_name(each); });
   if (role == std::end(kRoles))
     return {RAFTCS_ERR_MALFORMED,
-            "'" + std::string(word.substr(0, 80)) +
-                "' is not a role; the roles are read, write, admin, peer and vouch"};
+            "it is unknown; the roles are read, write, admin, peer and vouch"};
   const auto bit = static_cast<uint8_t>(*role);
   if (colon == std::string_view::npos) {
     grant->roles |= bit;
@@ -51,8 +50,7 @@ Status add_role(std::string_view word, Grant* grant) {
   }
   const std::string_view service = word.substr(colon + 1);
   if (service.empty() || (*role != Role::read && *role != Role::write))
-    return {RAFTCS_ERR_MALFORMED, "'" + std::string(word.substr(0, 80)) +
-                                      "': only read and write are for one service, as write:kv"};
+    return {RAFTCS_ERR_MALFORMED, "only read and write are for one service, as write:kv"};
   grant->services[std::string(service)] |= bit;
   return {};
 }
@@ -70,7 +68,9 @@ Status add_line(std::string_view line, AllowList* list) {
     return {RAFTCS_ERR_MALFORMED, "PUBLIC_KEY NAME ROLE[,ROLE...] is expected"};
   if (grant.name.size() > kNameBytesMax)
     return {RAFTCS_ERR_MALFORMED, "a name has at most 255 bytes"};
-  while (!line.empty()) RCS_TRY(add_role(take_word(&line, ", \t"), &grant));
+  for (int number = 1; !line.empty(); ++number)
+    RCS_TRY(
+        add_role(take_word(&line, ", \t"), &grant).with_context("role " + std::to_string(number)));
   if (!list->emplace(key, std::move(grant)).second)
     return {RAFTCS_ERR_MALFORMED, "the key is listed twice"};
   return {};

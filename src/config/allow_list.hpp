@@ -43,7 +43,8 @@ struct Grant {
 
 using AllowList = std::map<CurveKey, Grant>;
 
-// Errors begin with the line's number and say what is wrong with it.
+// Errors begin with the line's number and say what is wrong with it. They quote nothing, because
+// any word may be a misplaced secret.
 Result<AllowList> parse_allow_list(std::string_view text);
 std::set<CurveKey> keys_of(const AllowList& list);
 std::set<CurveKey> peers_of(const AllowList& list);

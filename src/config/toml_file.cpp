@@ -117,7 +117,10 @@ Status Config::load_file(const std::string& path) {
   try {
     parsed = toml::parse(std::string_view(text));
   } catch (const toml::parse_error& e) {
-    return malformed(e.source().begin.line, e.description());
+    // The parser's description quotes the text, which may be a secret.
+    return malformed(e.source().begin.line,
+                     "invalid TOML at column " + std::to_string(e.source().begin.column) +
+                         "; the file must be utf-8, with strings in quotes and no name twice");
   }
   Config next = *this;
   RCS_TRY(TomlReader(path, text, next).read(parsed));

@@ -70,9 +70,9 @@ std::optional<std::string> Tokens::add(std::string_view line) {
   size_t roles = 0;
   for (std::string_view word; !(word = take_word(line, ", \t\r")).empty(); ++roles)
     if (!add_role(word, grant))
-      return "'" + std::string(word.substr(0, 80)) +
-             "' is not a role here; the roles are read and write, also for one service, as "
-             "write:kv";
+      return "role " + std::to_string(roles + 1) +
+             " is unknown; a line is TOKEN NAME ROLE[,ROLE...], and the roles are read and write, "
+             "also for one service, as write:kv";
   if (roles == 0) return "TOKEN NAME ROLE[,ROLE...] is expected: it has no role";
   grant.token_id = digest(token) + grant.name;
   if (!grants_.emplace(digest(token), std::make_shared<Grant>(std::move(grant))).second)

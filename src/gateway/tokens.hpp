@@ -31,7 +31,8 @@ struct Grant {
 
 class Tokens {
  public:
-  // Returns an error message with the line number if the file is invalid.
+  // Returns an error message with the line number if the file is invalid. It quotes nothing,
+  // because any word may be a misplaced token.
   static std::variant<Tokens, std::string> parse(std::string_view text);
 
   // Looks up an Authorization header. Returns null for a missing or unknown token.

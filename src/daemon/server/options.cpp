@@ -3,6 +3,7 @@
 #include "daemon/server/options.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 
@@ -80,6 +81,13 @@ std::string installed_plugins() {
   return std::filesystem::is_directory(folder, problem) ? folder.string() : std::string();
 }
 
+// A stray argument is not quoted, because it may be the secret value of a --set.
+std::string unexpected_argument(const std::string& word, int argc, char** argv) {
+  if (word.starts_with("--")) return "unknown option " + word.substr(0, word.find_first_of("= "));
+  return "argument " + std::to_string(std::find(argv + 1, argv + argc, word) - argv) +
+         " belongs to no option; put a value with spaces in quotes";
+}
+
 }  // namespace
 
 bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit_code) {
@@ -114,7 +122,9 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
     if (fine) {
       app.exit(error);
     } else {
-      log_failure(std::string(error.what()) + "; raftcs-server --help explains.");
+      const std::vector<std::string> stray = app.remaining();
+      log_failure((stray.empty() ? error.what() : unexpected_argument(stray[0], argc, argv)) +
+                  "; raftcs-server --help explains.");
     }
     exit_code = fine ? kDone : kUsage;
     return false;
@@ -140,6 +150,7 @@ raftcs::Config settings_of(const ServerOptions& options) {
   // A program that has a server in it may expect no other processes.
   set(config, "plugins.in_node", "");
   if (!options.config_file.empty()) load_file(config, options.config_file);
+  check_pairs(options.pairs);
   for (const std::string& pair : options.pairs) set_pair(config, pair);
   for (const auto& [name, value] : options.settings) set(config, name, value);
   check_needed(config);

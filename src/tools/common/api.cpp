@@ -76,12 +76,23 @@ void load_file(raftcs::Config& config, const std::string& path) {
   }
 }
 
+// The text is never quoted: without its '=', or before the padding of base64, it has the secret.
+static void check_pair(const std::string& pair, const std::string& place) {
+  const size_t end = pair.find_first_not_of(
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.");
+  if (end != std::string::npos && pair[end] == '=' && pair.find('.') < end) return;
+  throw Failure(kUsage, place + " is not key=value with a key such as server.id; "
+                                "raftcs-server --print-settings lists the keys");
+}
+
+void check_pairs(const std::vector<std::string>& pairs) {
+  for (size_t i = 0; i < pairs.size(); ++i)
+    check_pair(pairs[i], "value " + std::to_string(i + 1) + " of --set");
+}
+
 void set_pair(raftcs::Config& config, const std::string& pair) {
-  size_t equal = pair.find('=');
-  if (equal == std::string::npos || equal == 0) {
-    throw Failure(kUsage, "--set wants key=value, got \"" + pair +
-                              "\"; raftcs-server --print-settings lists the keys");
-  }
+  check_pair(pair, "a setting");
+  const size_t equal = pair.find('=');
   set(config, pair.substr(0, equal), pair.substr(equal + 1));
 }
 

@@ -77,7 +77,8 @@ void expect_ok(const raftcs::Event& event, const std::string& what);
 
 void set(raftcs::Config& config, const std::string& name, const std::string& value);
 void load_file(raftcs::Config& config, const std::string& path);
-// "key=value", as given to --set.
+// "key=value", as given to --set. Only check_pairs() can report the position of a malformed one.
+void check_pairs(const std::vector<std::string>& pairs);
 void set_pair(raftcs::Config& config, const std::string& pair);
 // For all clients made from now on, and the programs that are started; what is empty is said by
 // RAFTCS_KEY, RAFTCS_SERVER_KEY and RAFTCS_STAGE.

@@ -34,6 +34,25 @@ class Refusals(unittest.TestCase):
         return ('--id', 1, '--data', self.data, '--client-listen', 'tcp://127.0.0.1:0',
                 '--peer-listen', 'tcp://127.0.0.1:0') + more
 
+    def test_a_malformed_setting_is_reported_without_its_secret(self):
+        secret = '31415926535897932384626'
+        file = self.write('secret.toml', f'[services.shop]\ntoken = {secret}\n')
+        first = '--set', 'services.shop.user=ann'
+        for place, *arguments in (
+                ('value 2 of --set', *first, '--set', f'services.shop.token:{secret}'),
+                ('value 2 of --set', *first, '--set', f'services.shop.token {secret}=='),
+                ('value 1 of --set', '--set', f'{secret}=='),
+                ('value 1 of --set', '--set', f'={secret}'),
+                ('value 2 of --set', '--set', 'services.shop.token=', secret),
+                ('argument 9', secret),
+                ('--sett', f'--sett=services.shop.token={secret}'),
+                ('secret.toml:2', '--config', file)):
+            with self.subTest(arguments):
+                result = support.run_server(*self.good(*arguments))
+                self.assertEqual(result.returncode, 2, result.stderr)
+                self.assertNotIn(secret, result.stdout + result.stderr)
+                self.assertIn(place, result.stderr)
+
     def test_command_line(self):
         self.refused(2, ['--id'], '--data', self.data)
         self.refused(2, ['--data'], '--id', 1)

@@ -71,7 +71,7 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
       {kAlice.substr(1) + " alice read", "public key of 40 characters"},
       {kAlice, "PUBLIC_KEY NAME ROLE"},
       {kAlice + " alice", "PUBLIC_KEY NAME ROLE"},
-      {kAlice + " alice reed", "'reed' is not a role"},
+      {kAlice + " alice write,reed", "line 2: role 2: it is unknown"},
       {kAlice + " alice admin:kv", "only read and write"},
       {kAlice + " alice write:", "only read and write"},
       {kAlice + " " + std::string(256, 'a') + " read", "at most 255 bytes"},

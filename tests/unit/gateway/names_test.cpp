@@ -79,6 +79,8 @@ TEST(Tokens, AnInvalidLineIsReportedWithItsNumber) {
   EXPECT_NE(complaint(token + " shop"), "");
   EXPECT_NE(complaint(token + " shop admin"), "");
   EXPECT_NE(complaint(token + " shop write:"), "");
+  const std::string joined = complaint(token + " a read " + token + " b read");
+  EXPECT_TRUE(joined.starts_with("line 1: role 2 ") && !joined.contains(token)) << joined;
   EXPECT_NE(complaint(token + " " + std::string(kOwnerBytesMax + 1, 'n') + " read"), "");
   EXPECT_NE(complaint(token + " a read\n" + token + " b read"), "");
   EXPECT_EQ(complaint("# nobody\n"), "");  // a reload may revoke the last token

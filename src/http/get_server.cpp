@@ -1,9 +1,9 @@
 // get_server.cpp: see get_server.hpp.
 #include "http/get_server.hpp"
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -11,6 +11,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
+#include <cerrno>
 #include <charconv>
 #include <chrono>
 #include <csignal>
@@ -58,6 +59,17 @@ Result<tcp::endpoint> endpoint_at(const std::string& address) {
   const auto ip = asio::ip::make_address(found->empty() ? host : found->front(), error);
   if (error) return cannot_listen(address, error.message());
   return tcp::endpoint(ip, port);
+}
+
+// Asio would create sockets that child processes inherit. `fd` is the result of a system call.
+template <class Socket>
+Error adopt_socket(int fd, const tcp& protocol, Socket& socket) {
+  if (fd < 0) return {errno, boost::system::system_category()};
+  sys::close_in_children(fd);
+  Error error;
+  socket.assign(protocol, fd, error);
+  if (error) ::close(fd);
+  return error;
 }
 
 // One request and its response. It is destroyed when no operation on it is in flight.
@@ -152,8 +164,6 @@ class GetServer::Impl {
     if (!error) acceptor_.listen(tcp::socket::max_listen_connections, error);
     if (!error) endpoint = acceptor_.local_endpoint(error);
     if (error) return cannot_listen(address, error.message());
-    ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
-    sys::close_in_children(acceptor_.native_handle());
     const std::string ip = endpoint.address().to_string();
     address_ =
         (endpoint.address().is_v6() ? "[" + ip + "]" : ip) + ":" + std::to_string(endpoint.port());
@@ -167,13 +177,18 @@ class GetServer::Impl {
  private:
   // The wildcard address covers both IPv4 and IPv6, if the machine has both.
   void open(tcp::endpoint* endpoint, Error& error) {
-    acceptor_.open(endpoint->protocol(), error);
+    error = open_acceptor(endpoint->protocol());
     if (endpoint->address() != asio::ip::address_v6::any()) return;
     if (!error) acceptor_.set_option(asio::ip::v6_only(false), error);
     if (!error) return;
     acceptor_.close(error);
     *endpoint = tcp::endpoint(tcp::v4(), endpoint->port());
-    acceptor_.open(endpoint->protocol(), error);
+    error = open_acceptor(endpoint->protocol());
+  }
+  Error open_acceptor(const tcp& protocol) {
+    protocol_ = protocol;
+    return adopt_socket(::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0),
+                        protocol, acceptor_);
   }
 
   void run() {
@@ -192,7 +207,12 @@ class GetServer::Impl {
       waits_ = true;
       return;
     }
-    acceptor_.async_accept([this](const Error& error, tcp::socket socket) {
+    acceptor_.async_wait(tcp::acceptor::wait_read, [this](Error error) {
+      tcp::socket socket(io_);
+      if (!error)
+        error = adopt_socket(::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC),
+                             protocol_, socket);
+      if (error == asio::error::would_block) return accept();
       if (error) {
         again_.expires_after(kAcceptAgain);
         return again_.async_wait([this](const Error& ended) {
@@ -212,6 +232,7 @@ class GetServer::Impl {
 
   const Handler handler_;
   std::string address_;
+  tcp protocol_ = tcp::v4();
   size_t open_ = 0;
   bool waits_ = false, is_ending_ = false;
   // Destroyed before the members above, which pending exchanges use when they release their slot.

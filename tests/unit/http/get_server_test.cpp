@@ -2,10 +2,13 @@
 #include "http/get_server.hpp"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -62,6 +65,37 @@ TEST(GetServer, AnswersOneRequestOfEachConnection) {
   EXPECT_TRUE(Client(at).ask("GET /missing").starts_with("HTTP/1.1 404 "));
   EXPECT_TRUE(Client(at).ask("HEAD /a/b").ends_with("\r\n\r\n"));
   EXPECT_TRUE(Client(at).ask("DELETE /a").starts_with("HTTP/1.1 405 "));
+}
+
+bool is_socket_at(int fd, uint16_t port) {
+  sockaddr_in own{};
+  socklen_t size = sizeof own;
+  return ::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0 &&
+         own.sin_family == AF_INET && own.sin_port == port;
+}
+
+// Describes whether a child keeps the socket, after exec and after fork alone.
+std::string inheritance_of(int fd, uint16_t port) {
+  if ((::fcntl(fd, F_GETFD) & FD_CLOEXEC) == 0) return "exec ";
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(is_socket_at(fd, port) ? 1 : 0);
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  return status == 0 ? "closed " : "fork ";
+}
+
+TEST(GetServer, ChildProcessesInheritNeitherTheListenerNorAConnection) {
+  std::atomic<uint16_t> port{0};
+  auto server = GetServer::listen("127.0.0.1:0", [&port](std::string_view) {
+    std::string found;
+    for (int fd = 0; fd < 1024; ++fd)
+      if (is_socket_at(fd, port)) found += inheritance_of(fd, port);
+    return Answer{200, "text/plain", found};
+  });
+  ASSERT_TRUE(server) << server.status().text();
+  port = Client::port_of((*server)->address());
+  const std::string found = Client((*server)->address()).ask("GET /");
+  EXPECT_TRUE(found.ends_with("\r\n\r\nclosed closed ")) << found;
 }
 
 // RFC 9112, section 2.2.

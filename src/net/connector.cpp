@@ -13,6 +13,10 @@ constexpr size_t kKnownMax = 1024;  // size of known_, above which it is cleared
 }  // namespace
 
 ConnectFailure why_refused(const Socket::Event& event, const CredentialsPtr& credentials) {
+  // A raftcs server refuses a connection without a key before it asks its authenticator.
+  if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH && credentials == nullptr)
+    return {ConnectCause::other_protocol,
+            "the remote endpoint denies access; check that it is not another ZeroMQ program"};
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
     return {ConnectCause::key_not_allowed, "the server does not allow the key " +
                                                credentials->own.public_key.text() +

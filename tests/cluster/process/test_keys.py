@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Keys: authentication, roles, and how a running cluster enables and rotates keys."""
+import contextlib
 import json
 import os
 import resource
@@ -7,6 +8,7 @@ import select
 import shutil
 import signal
 import socket
+import socketserver
 import stat
 import tempfile
 import threading
@@ -17,6 +19,17 @@ from rig import support
 from rig.suite import errors, raftcs
 
 VARIABLES = ('RAFTCS_KEY', 'RAFTCS_SERVER_KEY', 'RAFTCS_STAGE')
+
+
+class DenyingServer(socketserver.StreamRequestHandler):
+    """Answers like a ZeroMQ server without keys whose authenticator (ZAP) refuses everyone."""
+
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write((b'\xff' + bytes(8) + b'\x7f\x03\x00NULL').ljust(64, b'\0'))
+            self.rfile.read(64)
+            self.wfile.write(b'\x04\x0a\x05ERROR\x03400')
+            self.rfile.read()
 
 
 class Keys(unittest.TestCase):
@@ -205,6 +218,15 @@ class Keys(unittest.TestCase):
             os.chmod(self.path('allow'), 0o666)
             reload('only the removals')
             assert_roles()
+
+    def test_a_denial_by_another_zeromq_server_is_reported(self) -> None:
+        other = self.enterContext(socketserver.ThreadingTCPServer(('127.0.0.1', 0), DenyingServer))
+        threading.Thread(target=other.serve_forever).start()
+        self.addCleanup(other.shutdown)
+        for host in '127.0.0.1', 'localhost':  # only a name needs a search for its address
+            result = support.cli('-e', f'{host}:{other.server_address[1]}', 'kv', 'get', 'a',
+                                 timeout_ms=2000)
+            self.assertIn('another ZeroMQ program', self.done(result, 4))
 
     def test_rejected_keys_are_logged_once_and_counted(self):
         self.make('node', 'other', 'alice')

@@ -4,18 +4,23 @@
 // line on stdout is "ready listen=ADDRESS:PORT"; scripts wait for it.
 //
 // Exit codes: 0 stopped by a signal, 1 could not start, 2 command line.
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <exception>
 #include <fstream>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -65,12 +70,18 @@ void check_secret_file(const std::string& path) {
                                      path);
 }
 
-gateway::Tokens read_tokens(const std::string& path) {
+std::string read_whole_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text;
   for (std::string line; std::getline(file, line);) text += line + '\n';
-  if (!file.eof()) throw Failure(tools::kUsage, "cannot read the tokens in " + path);
-  auto tokens = gateway::Tokens::parse(text);
+  const int error = errno;
+  if (!file.eof())
+    throw Failure(tools::kUsage, "cannot read " + path + ": " + std::strerror(error));
+  return text;
+}
+
+gateway::Tokens read_tokens(const std::string& path) {
+  auto tokens = gateway::Tokens::parse(read_whole_file(path));
   if (const auto* wrong = std::get_if<std::string>(&tokens))
     throw Failure(tools::kUsage, path + ": " + *wrong);
   return std::get<gateway::Tokens>(std::move(tokens));
@@ -86,19 +97,48 @@ std::optional<gateway::Tokens> read_first_tokens(const std::string& path) {
   return tokens;
 }
 
+// OpenSSL loads keys with which no handshake can succeed, such as those on a curve that TLS lacks.
+bool completes_handshake(TlsContext& tls) {
+  constexpr int kFlightsMax = 8;
+  using Connection = std::unique_ptr<SSL, decltype(&SSL_free)>;
+  TlsContext trusting(TlsContext::tls_client);
+  const Connection server(SSL_new(tls.native_handle()), SSL_free);
+  const Connection client(SSL_new(trusting.native_handle()), SSL_free);
+  BIO *server_end = nullptr, *client_end = nullptr;
+  if (!server || !client || BIO_new_bio_pair(&server_end, 0, &client_end, 0) != 1) return false;
+  SSL_set_bio(server.get(), server_end, server_end);
+  SSL_set_bio(client.get(), client_end, client_end);
+  for (int flight = 0; flight < kFlightsMax; ++flight) {
+    const bool is_connected = SSL_connect(client.get()) == 1;
+    if (SSL_accept(server.get()) == 1 && is_connected) return true;
+  }
+  return false;
+}
+
 gateway::Listener::Tls read_certificate(const Options& options) {
   if (options.certificate.empty()) return nullptr;
-  check_secret_file(options.certificate_key);
+  const std::string &chain_path = options.certificate, &key_path = options.certificate_key;
+  check_secret_file(key_path);
+  const std::string chain = read_whole_file(chain_path), key = read_whole_file(key_path);
+  const auto refuse = [](const std::string& reason) {
+    ERR_clear_error();  // or a connection would take these errors for its own
+    throw Failure(tools::kUsage, reason);
+  };
   auto tls = std::make_shared<TlsContext>(TlsContext::tls_server);
-  boost::system::error_code error;
   tls->set_options(TlsContext::default_workarounds | TlsContext::no_tlsv1 | TlsContext::no_tlsv1_1);
-  tls->use_certificate_chain_file(options.certificate, error);
+  // OpenSSL would otherwise stop the event loop to ask for a passphrase.
+  tls->set_password_callback([](size_t, TlsContext::password_purpose) { return std::string(); });
+  boost::system::error_code error;
+  // The key comes first, so that a mismatch is not reported as a fault of its file.
+  tls->use_private_key(boost::asio::buffer(key), TlsContext::pem, error);
+  if (error) refuse(key_path + " has no complete private key in PEM format without a passphrase");
+  tls->use_certificate_chain(boost::asio::buffer(chain), error);
   if (error)
-    throw Failure(tools::kUsage, "the certificate " + options.certificate + ": " + error.message());
-  tls->use_private_key_file(options.certificate_key, TlsContext::pem, error);
-  if (error)
-    throw Failure(tools::kUsage,
-                  "the certificate's key " + options.certificate_key + ": " + error.message());
+    refuse(chain_path + " is not a usable chain of certificates in PEM format: " + error.message());
+  if (SSL_CTX_check_private_key(tls->native_handle()) != 1)
+    refuse(key_path + " is not the key of the first certificate in " + chain_path);
+  if (!completes_handshake(*tls))
+    refuse("no TLS handshake succeeds with " + chain_path + "; use an RSA or P-256 key");
   return tls;
 }
 

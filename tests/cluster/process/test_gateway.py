@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """raftcs-gateway in front of a real server: every response in docs/use/openapi.yaml, streams that
 resume after a lost connection, tokens, TLS, and misbehaving clients."""
+import contextlib
 import http.client
 import json
 import os
@@ -20,6 +21,7 @@ TOKENS = '''# who may do what
 reader-0123456789 reader read
 writer-0123456789 writer write:kv,read:kv
 '''
+P256 = '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1'
 LARGE = b'x' * (10 << 20)
 SQL = '/v1/sql/sql'
 TEXT = '{"sql": "select 1 as n"}'
@@ -292,12 +294,58 @@ class GatewayTest(unittest.TestCase):
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn(sentence, done.stderr)
 
+    def certify(self, name: str, *options: str) -> tuple[str, str]:
+        """Returns the paths of a new key and of its certificate."""
+        key, certificate = (os.path.join(self.files, name + ending) for ending in ('.key', '.pem'))
+        subprocess.run(['openssl', 'req', '-x509', *options, '-keyout', key, '-out', certificate,
+                        '-subj', '/CN=localhost', '-addext', 'subjectAltName=DNS:localhost'],
+                       check=True, capture_output=True)
+        return key, certificate
+
+    def test_unusable_tls_and_token_files_are_named(self) -> None:
+        key, certificate = self.certify('good', *P256, '-nodes')
+        rare = self.certify('rare', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:secp256k1',
+                            '-nodes')
+        with open(certificate, encoding='ascii') as file:
+            whole = file.read()
+        tokens, missing = self.file('good', TOKENS), os.path.join(self.files, 'missing')
+        for reason, *files in (
+                ('is not the key of', self.certify('ed', '-newkey', 'ed25519', '-nodes')[0],
+                 certificate, tokens),
+                ('is not the key of', self.certify('other', *P256, '-nodes')[0], certificate,
+                 tokens),
+                ('passphrase', *self.certify('locked', *P256, '-passout', 'pass:word'), tokens),
+                ('no TLS handshake', *rare, tokens),
+                ('cut.pem is not', key, self.file('cut.pem', whole + whole[:200]), tokens),
+                ('empty.key has no', self.file('empty.key', ''), certificate, tokens),
+                ('missing: No such file', key, missing, tokens),
+                ('Is a directory', key, certificate, self.files)):
+            with self.subTest(reason):
+                done = subprocess.run(
+                    [GATEWAY, '-e', self.cluster.endpoints, '--listen', '127.0.0.1:0',
+                     '--certificate-key', files[0], '--certificate', files[1],
+                     '--tokens', files[2]], timeout=20, stdin=subprocess.DEVNULL,
+                    start_new_session=True, capture_output=True, text=True, check=False)
+                self.assertEqual(done.returncode, 2, done.stderr)
+                self.assertIn(reason, done.stderr)
+
+    def test_a_reload_with_a_key_of_another_algorithm_keeps_the_certificate(self) -> None:
+        key, certificate = self.certify('kept', *P256, '-nodes')
+        gateway = self.start('--certificate', certificate, '--certificate-key', key)
+        trusts = ssl.create_default_context(cafile=certificate)
+        os.replace(self.certify('next', '-newkey', 'ed25519', '-nodes')[0], key)
+        gateway.process.send_signal(signal.SIGHUP)
+
+        def has_warning() -> bool:
+            with contextlib.closing(http.client.HTTPSConnection(
+                    'localhost', gateway.port, timeout=15, context=trusts)) as client:
+                client.request('GET', '/health')
+                return b'warning' in client.getresponse().read()
+
+        support.wait_until(has_warning, 'the refusal of the key')
+
     def test_tls(self):
-        key, certificate = (os.path.join(self.files, name) for name in ('tls.key', 'tls.pem'))
-        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt',
-                        'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', key,
-                        '-out', certificate, '-subj', '/CN=localhost',
-                        '-addext', 'subjectAltName=DNS:localhost'], check=True, capture_output=True)
+        key, certificate = self.certify('tls', *P256, '-nodes')
         gateway = self.start('--certificate', certificate, '--certificate-key', key,
                              '--tokens', self.file('tls-tokens', TOKENS))
         trusts = ssl.create_default_context(cafile=certificate)

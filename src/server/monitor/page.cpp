@@ -69,6 +69,7 @@ std::string page_json(const Facts& f, const Probe& ready, const History& history
                        {"leads", m.id == f.leader},
                        {"lag", m.lag},
                        {"silent_ms", m.silent_ns / kNsPerMs},
+                       {"unconnected_ms", m.unconnected_ns / kNsPerMs},
                        {"clock_ahead_ms", m.clock_ahead_ms}});
   for (const ServiceFacts& service : f.services)
     services.push_back(page_service_json(service, around));

@@ -41,6 +41,9 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <h1 id="title">raftcs</h1>
 <div id="state" role="status">Loading</div>
 <p id="hint" class="soft"></p>
+<h2>Members</h2>
+<div class="wide"><table><thead><tr><th>Member<th>Role<th>Client address<th>Lag<th>Reachable</thead>
+<tbody id="members"></tbody></table></div>
 <h2>Services</h2>
 <div class="wide"><table><thead><tr><th>Name<th>Type<th>Phase<th>Calls<th>Failed<th>Lag<th>Size
 <th>State files<th>Transfers<th>Code<th>Worker memory</thead>
@@ -64,9 +67,6 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <div class="plots" id="plots"></div>
 <h2>This node</h2>
 <div class="numbers" id="numbers"></div>
-<h2>Members</h2>
-<div class="wide"><table><thead><tr><th>Member<th>Role<th>Client address<th>Lag<th>Reachable</thead>
-<tbody id="members"></tbody></table></div>
 <script>
 'use strict';
 const at = id => document.getElementById(id);
@@ -172,13 +172,21 @@ function headlines(s) {
       + ` on this node: ${cause(v)}.`
       + " Run 'raftcs explain' for details.", serviceKind(v)));
   if (s.health && !lines.length) lines.push(node('p', s.health, kinds[s.health_level]));
-  for (const m of s.members.filter(each => each.silent_ms))
-    lines.push(node('p', `Member ${m.id} is unreachable.`, 'warning'));
+  for (const m of s.members.filter(each => each.silent_ms || each.unconnected_ms))
+    lines.push(node('p', `Member ${m.id} is unreachable from this node.`, 'warning'));
   if (lines.length) return lines;
   const waiting = s.services.filter(v => v.phase !== 'running');
   return waiting.length
     ? waiting.map(v => node('p', `Service '${v.name}' is ${v.phase}.`, serviceKind(v)))
     : [node('p', s.services.length ? 'All services are running.' : 'Ready.', 'good')];
+}
+
+// Only the leader hears from every member. A follower knows whether it is connected to each.
+function reachability(m) {
+  const ms = m.silent_ms || m.unconnected_ms;
+  return ms ? node('td', `not for ${Math.round(ms / 1000)} s`, 'bad')
+    : m.clock_ahead_ms ? node('td', `yes; its clock is ${apart(m.clock_ahead_ms)}`, 'warning')
+    : node('td', 'yes', 'good');
 }
 
 function showServices(services) {
@@ -228,9 +236,7 @@ function show(s) {
   at('members').replaceChildren(...s.members.map(m => row([
     `${m.id}${m.id === s.id ? ' (this)' : ''}`, m.leads ? 'leader' : m.role, m.address,
     leads ? (m.lag ? `${m.lag} entries` : 'none') : '–',
-    !leads ? '–' : m.silent_ms ? node('td', `not for ${Math.round(m.silent_ms / 1000)} s`, 'bad')
-      : m.clock_ahead_ms ? node('td', `yes; its clock is ${apart(m.clock_ahead_ms)}`, 'warning')
-      : node('td', 'yes', 'good')])));
+    reachability(m)])));
   showServices(s.services);
   const h = s.history;
   at('plots').replaceChildren(

@@ -72,6 +72,10 @@ class Faults(unittest.TestCase):
     def test_a_killed_follower_is_reported_everywhere(self):
         self.cluster.servers[self.follower].kill()
         self.is_lost(self.follower, self.leader)
+        other, = set(self.cluster.servers) - {self.leader, self.follower}
+        text = rf'(?s)Member {self.follower} is unreachable.*not for \d+ s.*<h2>Services'
+        support.wait_until(lambda: self.shows(other, text, self.follower, 'unconnected_ms'),
+                           "the loss on the other follower's page")
 
     def test_a_killed_leader_is_reported_everywhere(self):
         self.cluster.servers[self.leader].kill()

@@ -42,8 +42,7 @@ Status add_role(std::string_view word, Grant* grant) {
                                   [&](Role each) { return wanted == role_name(each); });
   if (role == std::end(kRoles))
     return {RAFTCS_ERR_MALFORMED,
-            "'" + std::string(word.substr(0, 80)) +
-                "' is not a role; the roles are read, write, admin, peer and vouch"};
+            "it is unknown; the roles are read, write, admin, peer and vouch"};
   const auto bit = static_cast<uint8_t>(*role);
   if (colon == std::string_view::npos) {
     grant->roles |= bit;
@@ -51,8 +50,7 @@ Status add_role(std::string_view word, Grant* grant) {
   }
   const std::string_view service = word.substr(colon + 1);
   if (service.empty() || (*role != Role::read && *role != Role::write))
-    return {RAFTCS_ERR_MALFORMED, "'" + std::string(word.substr(0, 80)) +
-                                      "': only read and write are for one service, as write:kv"};
+    return {RAFTCS_ERR_MALFORMED, "only read and write are for one service, as write:kv"};
   grant->services[std::string(service)] |= bit;
   return {};
 }
@@ -70,10 +68,22 @@ Status add_line(std::string_view line, AllowList* list) {
     return {RAFTCS_ERR_MALFORMED, "PUBLIC_KEY NAME ROLE[,ROLE...] is expected"};
   if (grant.name.size() > kNameBytesMax)
     return {RAFTCS_ERR_MALFORMED, "a name has at most 255 bytes"};
-  while (!line.empty()) RCS_TRY(add_role(take_word(&line, ", \t"), &grant));
+  for (int number = 1; !line.empty(); ++number)
+    RCS_TRY(
+        add_role(take_word(&line, ", \t"), &grant).with_context("role " + std::to_string(number)));
   if (!list->emplace(key, std::move(grant)).second)
     return {RAFTCS_ERR_MALFORMED, "the key is listed twice"};
   return {};
+}
+
+Grant common_roles(const Grant& one, const Grant& other) {
+  Grant common{one.name, static_cast<uint8_t>(one.roles & other.roles), {}};
+  for (const Grant* grant : {&one, &other})
+    for (const auto& [service, roles] : grant->services)
+      for (const Role role : {Role::read, Role::write})
+        if (one.has(role, service) && other.has(role, service))
+          common.services[service] |= static_cast<uint8_t>(role);
+  return common;
 }
 
 void append(std::string* list, const std::string& word) {
@@ -150,6 +160,17 @@ std::set<CurveKey> peers_of(const AllowList& list) {
   for (const auto& [key, grant] : list)
     if (grant.has(Role::peer)) keys.insert(key);
   return keys;
+}
+
+AllowList common_grants(const AllowList& one, const AllowList& other) {
+  AllowList list;
+  for (const auto& [key, grant] : one) {
+    const auto found = other.find(key);
+    if (found == other.end() || found->second.name != grant.name) continue;
+    Grant common = common_roles(grant, found->second);
+    if (common.roles != 0 || !common.services.empty()) list.emplace(key, std::move(common));
+  }
+  return list;
 }
 
 }  // namespace raftcs::config

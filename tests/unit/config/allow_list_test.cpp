@@ -71,7 +71,7 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
       {kAlice.substr(1) + " alice read", "public key of 40 characters"},
       {kAlice, "PUBLIC_KEY NAME ROLE"},
       {kAlice + " alice", "PUBLIC_KEY NAME ROLE"},
-      {kAlice + " alice reed", "'reed' is not a role"},
+      {kAlice + " alice write,reed", "line 2: role 2: it is unknown"},
       {kAlice + " alice admin:kv", "only read and write"},
       {kAlice + " alice write:", "only read and write"},
       {kAlice + " " + std::string(256, 'a') + " read", "at most 255 bytes"},
@@ -84,6 +84,20 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
     EXPECT_EQ(list.status().text().find("line "), 0u) << list.status().text();
   }
   EXPECT_TRUE(parse_allow_list(kAlice + " " + std::string(255, 'a') + " read"));
+}
+
+TEST(AllowList, CommonGrantsAreThoseOfBothLists) {
+  const auto common = [](const std::string& one, const std::string& other) {
+    const AllowList list =
+        common_grants(*parse_allow_list(kAlice + one),
+                      *parse_allow_list(kAlice + other + "\n" + kBob + " b read"));
+    EXPECT_FALSE(list.contains(key(kBob)));
+    return list.empty() ? std::string("none") : list.at(key(kAlice)).text();
+  };
+  EXPECT_EQ(common(" a read,peer", " a read,admin"), "read");
+  EXPECT_EQ(common(" a read,write:kv", " a read:sql,write"), "write:kv,read:sql");
+  EXPECT_EQ(common(" a read:kv", " a read:sql"), "none");
+  EXPECT_EQ(common(" a read", " renamed read"), "none");
 }
 
 TEST(CurveKey, RejectsInvalidEncodings) {

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "raft/membership.hpp"
+#include "server/core/admin_arguments.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
 #include "server/memory/memory_advice.hpp"
@@ -200,9 +201,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        false},
       {"drain", Needs::nothing, false,
        [](Impl& n, auto& from, auto& with, Mono at) {
-         const auto on = with.find("on");
-         const bool is_off = on != with.end() && on->is_boolean() && !on->template get<bool>();
-         n.leadership_.transfer.drain(from, !is_off, at);
+         n.leadership_.transfer.drain(from, !with.contains("on") || flag_arg(with, "on"), at);
        }},
       {"reseed", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.reseeding.mark(from, with); }},
@@ -296,6 +295,8 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
     if (const Status allowed = node_.access.to_administer(key, name, only_looks);
         !allowed.is_ok())
       return clients_.answer(asker, allowed);
+  if (const Status checked = check_admin_arguments(name, args); !checked.is_ok())
+    return clients_.answer(asker, checked);
   if (verb->needs >= Needs::leader && !node_.serving())
     return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server is not the leader"},
                            asker.local ? kNeedsLeaderJson : "");

@@ -138,7 +138,8 @@ class Calls(unittest.TestCase):
 class Administration(unittest.TestCase):
     def test_arguments(self) -> None:
         with raftcs.TestCluster(1) as cluster:
-            self.assertEqual(cluster[0].admin('status', {'unused': [{}] * 200_000})['id'], 1)
+            with self.assertRaisesRegex(raftcs.RaftcsError, 'no argument "unused"'):
+                cluster[0].admin('status', {'unused': [{}] * 200_000})
             with self.assertRaisesRegex(raftcs.RaftcsError, 'must be integers'):
                 cluster[0].admin('transfer', {'to': 9007199254740993.0})
 

@@ -35,7 +35,9 @@ TEST(Limits, CallsWaitingForTheApplyThreadAreLimited) {
     TestClient client(cluster, 1);
     ASSERT_TRUE(client.create(1, 1));
     cluster.hold_apply(1);
-    const json args{{"name", "more"}, {"type", "test.more"}};
+    const json args = std::string_view(verb) == "service_create"
+                          ? json{{"name", "more"}, {"type", "test.more"}}
+                          : json::object();
     EXPECT_EQ(busy_of(cluster, 1, verb, args, 300), 300u - 256u) << verb;
   }
 }

@@ -92,6 +92,29 @@ TEST_F(ServiceChangesTest, ARenameOrDropAppliesOnAllMembersAndSurvivesRestarts) 
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(services(id), "ledger1 new3 ");
 }
 
+TEST_F(ServiceChangesTest, ArgumentsOfWrongTypesOrNamesAreRefused) {  // kShownBytesMax
+  const auto expect_refused = [this](const char* verb, const char* args, const char* part) {
+    const Status status = c_.admin(leader_, verb, args).status;
+    EXPECT_EQ(status.code(), RAFTCS_ERR_INVALID_ARGUMENT) << verb << args;
+    EXPECT_NE(status.text().find(part), std::string::npos) << status.text();
+  };
+  expect_refused("service_drop", R"({"name":"ledger","dry_run":1})", "true or false");
+  expect_refused("service_drop", R"({"name":"ledger","dry_run":null})", "true or false");
+  expect_refused("service_drop", R"({"name":"ledger","dryrun":true})", "takes name, dry_run");
+  expect_refused("status", R"({"":1})", "takes none");
+  expect_refused("drain", R"({"on":"false"})", "true or false");
+  expect_refused("sessions", R"({"limit":-1})", "an integer");
+  expect_refused("backup", R"({"wall_time_ms":"1"})", "an integer");
+  expect_refused("member_change", R"({"changes":[1]})", "a list of objects");
+  expect_refused("member_change", R"({"changes":[{"do":"remove","id":3,"dry_run":true}]})",
+                 "has no argument");
+  EXPECT_LT(ask("status", {{std::string(1'000, 'x'), 1}}).status.text().size(), 200u);
+  EXPECT_EQ(services(leader_), "ledger1 ");
+  EXPECT_EQ(status(leader_)["members"].size(), 3u);
+  EXPECT_EQ(c_.admin(leader_, "backup_read", R"({"index":999,"other":1})").status.code(),
+            RAFTCS_ERR_NOT_FOUND);
+}
+
 // A service that a new cluster creates automatically is not created again (0017).
 TEST_F(ServiceChangesTest, ADroppedDefaultServiceIsNotRecreated) {
   ASSERT_TRUE(ask("service_drop", {{"name", "ledger"}}).status.is_ok());

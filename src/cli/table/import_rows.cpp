@@ -1,10 +1,13 @@
 // import_rows.cpp: see import_rows.hpp.
 #include "cli/table/import_rows.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "cli/csv/text_encoding.hpp"
 #include "tools/common/json_input.hpp"
+#include "tools/common/msgpack.hpp"
 #include "tools/common/packing.hpp"
 
 namespace tools {
@@ -18,6 +21,12 @@ ValueOptions value_options_of(const ImportFormat& format) {
           .keeps_text = format.csv.writer != CsvWriter::unknown};
 }
 
+// The leader advances ctx.index no further than the microseconds since 1970.
+uint64_t present_index_limit() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+}
+
 }  // namespace
 
 ImportRows::ImportRows(const TableTransfer& transfer, TableListing listing)
@@ -29,6 +38,7 @@ ImportRows::ImportRows(const TableTransfer& transfer, TableListing listing)
         return decoded_text([this](size_t number) { return file_.block(number); },
                             transfer_.format.csv.encoding);
       }),
+      index_limit_(present_index_limit()),
       reader_(open_records(text_, transfer_, listing_)) {
   add_to_digest(transfer.table);
   add_options_to_digest();
@@ -110,9 +120,28 @@ ImportRows::Row ImportRows::pack(Json record) {
   std::string row;
   append_count(row, false, 3);
   put_text(row, name);
-  row += encode_value(table.key, record["key"], "key");
+  const std::string key = encode_value(table.key, record["key"], "key");
+  if (!transfer_.format.key_fields.empty())
+    note_key_integers(table.key, json_of_msgpack(key).value_or(nullptr));
+  row += key;
   row += encode_value(table.row, record["row"], "row");
   return {.line = reader_->line(), .packed = std::move(row)};
+}
+
+// Durations and enumerations are integers with a format, and never come from ctx.index.
+void ImportRows::note_key_integers(const ValueType& type, const Json& key) {
+  using Kind = ValueType::Kind;
+  if (type.kind == Kind::integer && type.format.empty() && key.is_number_integer()) {
+    const auto number = key.get<uint64_t>();  // a negative one is then above the limit
+    if (number <= index_limit_) highest_key_integer_ = std::max(highest_key_integer_, number);
+  }
+  if (type.kind == Kind::optional) note_key_integers(type.parts[0], key);
+  if (type.kind != Kind::record) return;
+  for (size_t i = 0; i < type.parts.size(); ++i) {
+    const ValueType& part = type.parts[i];
+    if (key.is_array() && i < key.size()) note_key_integers(part, key[i]);
+    if (key.contains(part.name)) note_key_integers(part, key[part.name]);
+  }
 }
 
 }  // namespace tools

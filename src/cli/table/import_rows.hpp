@@ -32,6 +32,9 @@ class ImportRows {
   std::vector<std::string> notes() const { return reader_->notes(); }      // about the whole file
   std::vector<std::string> warnings() const { return input_.warnings(); }  // about values so far
 
+  // Of the flat rows so far: the highest integer in a key that ctx.index could reach, or 0.
+  uint64_t highest_key_integer() const { return highest_key_integer_; }
+
   void rewind();
   size_t position() const { return position_; }
   void advance(size_t count);
@@ -45,6 +48,7 @@ class ImportRows {
   void add_options_to_digest();
   Row read_row();
   Row pack(Json record);
+  void note_key_integers(const ValueType& type, const Json& key);
 
   const TableTransfer& transfer_;
   const TableListing listing_;
@@ -53,6 +57,8 @@ class ImportRows {
   const TextSource text_;
   size_t size_ = 0;
   uint64_t digest_ = 0xcbf29ce484222325;  // FNV-1a
+  const uint64_t index_limit_;
+  uint64_t highest_key_integer_ = 0;
 
   std::unique_ptr<RecordReader> reader_;
   size_t position_ = 0;

@@ -120,12 +120,20 @@ void check_rows(TableClient& client, ImportRows& rows) {
 }
 
 // An export's rows may hold values of its source's ctx.index, which new rows must not get again.
-void advance_index(TableClient& client, const TableTransfer& transfer) {
+// The keys of flat rows are usually the ids of another database.
+void advance_index(TableClient& client, const TableTransfer& transfer, const ImportRows& rows) {
   const auto advance = [&](const Json& number) {
     client.command("advance", {msgpack_of_json(number), msgpack_of_json(transfer.is_dry_run)});
   };
   if (transfer.used_index) return advance(*transfer.used_index);
-  if (transfer.format.key_fields.empty()) advance(nullptr);
+  if (transfer.format.key_fields.empty()) return advance(nullptr);
+  if (rows.highest_key_integer() == 0) return;
+  try {
+    advance(rows.highest_key_integer());
+  } catch (const TableRefusal& refusal) {
+    if (refusal.status != RAFTCS_ERR_INVALID_ARGUMENT) throw;
+    advance(nullptr);  // the leader's clock is behind ours, so advance to the leader's limit
+  }
 }
 
 // Does everything that precedes the first stored row.
@@ -143,7 +151,7 @@ std::unique_ptr<ImportRows> prepare_import(TableClient& client, const TableTrans
     for (const std::string& note : rows->notes())
       std::fprintf(stderr, "raftcs: %s\n", note.c_str());
     check_rows(client, *rows);
-    advance_index(client, transfer);
+    advance_index(client, transfer, *rows);
     return rows;
   } catch (const Failure& failure) {
     throw Failure(failure.exit_code(), std::string(failure.what()) + ". Nothing was imported");

@@ -67,8 +67,6 @@ class AdvanceIndex(unittest.TestCase):
         new.sizes()
         load = 'table', 'import', 'desk', 'notes'
         target.must(*load, '--dry-run', stdin=ROW)
-        target.must(*load, '--key-fields', 'key', stdin='key,text\n1000,abc\n')
-        target.must(*load, '--key-fields', 'key', stdin='{"key":1000,"text":"abc"}')
         self.assertLess(new.write('abc'), 1000)
         for _ in range(2):  # The second time, the source has jumped too.
             last = max(old.write('a') for _ in range(20))
@@ -78,6 +76,19 @@ class AdvanceIndex(unittest.TestCase):
             self.assertEqual(len(new.sizes()), rows + 20)
             source.must(*load, stdin=ROW)
         target.await_log('asked for table_advance_index')
+
+    def test_flat_rows_advance_beyond_their_keys(self) -> None:
+        cluster = self.enterContext(Desk())
+        service = cluster.begin(desk())
+        service.sizes()
+        load = 'table', 'import', 'desk', 'notes', '--key-fields', 'key'
+        cluster.must(*load, '--dry-run', stdin='key,text\n1000,abc\n')
+        cluster.must(*load, '--advance-index', 0, stdin='key,text\n1000,abc\n')
+        self.assertLess(service.write('a'), 1000)
+        cluster.must(*load, stdin=f'key,text\n2000,abc\n{2**52},abc\n-5,abc\n1500,abc\n')
+        self.assertIn(service.write('a'), range(2001, 3000))
+        cluster.must(*load, stdin='{"key":3000,"text":"abc"}')
+        self.assertIn(service.write('a'), range(3001, 4000))
 
     def test_only_a_valid_import_advances_and_never_backwards(self) -> None:
         cluster = self.enterContext(Desk())

@@ -156,6 +156,7 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
       if (entries.front().term < term)
         return {RAFTCS_ERR_CORRUPT, logs_[i].path + " does not follow from the backup at entry " +
                                         to_string(from.file.snapshot.meta.index)};
+      walk.archived_ms = std::max(walk.archived_ms, part->wall_ms);
       size_t count = 0;
       for (const raft::Entry& entry : entries) {
         const int64_t wall_ms = clock.wall_ms_of(entry, *part);
@@ -176,7 +177,6 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
       if (is_reached) return walk;
     }
   }
-  walk.is_all = true;
   // A later backup proves that there were more entries, and they may precede the time.
   for (const File& later : backups_) {
     if (until.wall_ms == 0 || later.index <= walk.last) continue;
@@ -201,9 +201,11 @@ Status Archive::check_reached(const Walk& walk, const Moment& until) const {
 // Uses the newest backup before `until`. If that is corrupt, an older one and more log are used.
 Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string>* notes) const {
   Status damage;
+  int64_t end_ms = 0;  // the last time that verify() reports, unless `until` precedes that
   for (auto it = backups_.rbegin(); it != backups_.rend(); ++it) {
     if (until.index != 0 && it->index.value > until.index) continue;
     auto head = storage::open_backup(fs_, it->path);
+    if (head) end_ms = std::max(end_ms, head->origin.wall_ms);
     if (head && is_before(until, {}, head->origin.wall_ms)) continue;
     auto backup = head ? check_backup(fs_, it->path) : Result<CheckedBackup>(head.status());
     if (!backup) {
@@ -214,11 +216,14 @@ Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string
     }
     RCS_ASSIGN(walk, this->walk(*backup, until, nullptr));
     RCS_TRY(check_reached(walk, until));
-    // The cluster may have been idle, but the archive may also be stale or the target time wrong.
-    if (until.wall_ms != 0 && walk.is_all)
-      notes->push_back(directory_ + " ends with " + moment_text(walk.last, walk.wall_ms) +
-                       ": nothing that came between that and " + config::time_text(until.wall_ms) +
-                       " is restored");
+    // An idle cluster and a dead archiver leave the same archive.
+    end_ms = std::max(end_ms, walk.archived_ms);
+    if (until.wall_ms > end_ms)
+      return {RAFTCS_ERR_NOT_FOUND,
+              directory_ + " ends with " + moment_text(walk.last, end_ms) +
+                  ", so it may lack writes from before " + config::time_text(until.wall_ms) +
+                  ". To restore all that it has, give that end as server.restore_until, or no "
+                  "recovery target"};
     if (walk.undated_ms != 0)
       notes->push_back("the restore stops before entry " + to_string(walk.last.next()) +
                        ", which has no usable timestamp and was archived at " +

@@ -56,8 +56,8 @@ class Archive {
     int64_t wall_ms = 0;
     Index gap_end;  // if not 0, the entries between `last` and this one are missing
     int64_t gap_wall_ms = 0;
-    bool is_all = false;     // the scan reached the end of the archive
-    int64_t undated_ms = 0;  // archive time of the next entry, if no timestamp dates it
+    int64_t archived_ms = 0;  // the latest archive time of the scanned entries
+    int64_t undated_ms = 0;   // archive time of the next entry, if no timestamp dates it
   };
   explicit Archive(sys::FileSystem& fs) : fs_(fs) {}
   Index last_dated(const CheckedBackup& from, int64_t until_ms) const;

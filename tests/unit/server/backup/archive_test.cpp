@@ -139,15 +139,27 @@ TEST_F(ArchiveTest, EachIndexAndTimeCanBeRestored) {
   raft::BootImage image;
   ASSERT_TRUE(restore(disk, {0, (seconds_ - 1) * 1'000}, &image).is_ok());
   const size_t before = image.entries.size();
-  EXPECT_FALSE(says("/kept ends with"));
   ASSERT_TRUE(restore(disk, {}, &image).is_ok());
   EXPECT_GT(image.entries.size(), before);
-  EXPECT_FALSE(says("/kept ends with"));
+}
 
-  // A time after the end of the archive may be intended or a mistake, so it gets a note.
-  ASSERT_TRUE(restore(disk, {0, (seconds_ + 9'000) * 1'000}, &image).is_ok());
-  EXPECT_TRUE(says("/kept ends with entry " + std::to_string(last_)));
-  EXPECT_EQ(image.entries.size(), last_ - second + 2);
+TEST_F(ArchiveTest, ATimeAfterTheEndIsRefused) {
+  SimDisk disk;
+  back_up(disk);
+  write(5);
+  test::put(disk, named("log", first_), log_);
+  const auto check_end = [&] {
+    const int64_t end_ms = json::parse(*Archive::open(disk, kArchive)->verify())["wall_time_ms"];
+    expect_refused(restore(disk, {0, end_ms + 1}), config::time_text(end_ms));
+    raft::BootImage image;
+    ASSERT_TRUE(restore(disk, {0, end_ms}, &image).is_ok());
+    EXPECT_EQ(image.snapshot->index.value + image.entries.size(), last_ + 2);  // 2 closing entries
+  };
+  check_end();
+  const int64_t log_end_ms = seconds_ * 1'000;
+  ASSERT_EQ(back_up(disk), last_);  // proves that the cluster was idle since the end of the log
+  EXPECT_TRUE(restore(disk, {0, log_end_ms + 500}).is_ok());
+  check_end();
 }
 
 TEST_F(ArchiveTest, ANewClusterHasTheStateOfThatMoment) {

@@ -127,51 +127,32 @@ int report(const Context& context, const Comparison& result, After after) {
   throw Failure(kFailed, text);
 }
 
-// A value may have grown beyond what one command may have: then it is put in parts.
-class Loader {
- public:
-  Loader(Session& session, std::string service, const Pairs& pairs)
-      : session_(session), service_(std::move(service)) {
-    for (const auto& [key, value] : pairs)
-      part_bytes_ = std::max(part_bytes_, pack("put", key, value).size());
-    if (part_bytes_ > kSurelyTakenBytes) part_bytes_ = find_part_bytes(part_bytes_);
+// A value may have grown beyond what one command may have. In parts, others would see each part.
+void refuse_too_large(Session& session, const std::string& service, const Pairs& pairs) {
+  constexpr size_t kSurelyTakenBytes = 4'096;
+  size_t bytes_max = kSurelyTakenBytes;
+  const std::string* largest = nullptr;
+  for (const auto& [key, value] : pairs) {
+    const size_t bytes = pack("put", key, value).size();
+    if (bytes <= bytes_max) continue;
+    bytes_max = bytes;
+    largest = &key;
   }
-
-  bool fits(const std::string& command) const { return command.size() <= part_bytes_; }
-
-  // Each part when the one before it is done, or one in the middle might be missing.
-  raftcs::Event put(const std::string& key, std::string_view value) {
-    const size_t overhead = pack("append", key, value).size() - value.size();
-    const size_t room = part_bytes_ - std::min(part_bytes_ - 1, overhead);
-    raftcs::Event reply = session_.submit(service_, pack("put", key, value.substr(0, room)));
-    while (value.size() > room && reply.ok() && reply.app_code() == 0) {
-      value.remove_prefix(room);
-      reply = session_.submit(service_, pack("append", key, value.substr(0, room)));
-    }
-    return reply;
-  }
-
- private:
-  static constexpr size_t kSurelyTakenBytes = 4'096;
-
+  if (largest == nullptr) return;
   // A query may be as large as a command, and what is no query changes nothing.
-  size_t find_part_bytes(size_t bytes) {
-    for (; bytes > kSurelyTakenBytes; bytes /= 2)
-      if (session_.query(service_, std::string(bytes, '\0')).status() != RAFTCS_ERR_TOO_LARGE)
-        break;
-    return bytes;
-  }
-
-  Session& session_;
-  std::string service_;
-  size_t part_bytes_ = 1;
-};
+  const raftcs::Event reply = session.query(service, std::string(bytes_max, '\0'));
+  if (reply.status() != RAFTCS_ERR_TOO_LARGE) return;
+  throw Failure(kFailed, "kv load: nothing was stored, because the value of key \"" +
+                             tsv_escape(*largest) + "\" does not fit in one command. Raise " +
+                             "limits.payload_bytes on all servers to at least " +
+                             std::to_string(bytes_max));
+}
 
 int run_load(const Context& context, const BulkOptions& bulk) {
   Pairs pairs = read_pairs();
   Session session(context.endpoint_list(), context.timeout_ms);
   session.open();
-  Loader loader(session, bulk.service, pairs);
+  refuse_too_large(session, bulk.service, pairs);
   Tally tally;
   Progress progress("loading", pairs.size());
   std::string mark_error;
@@ -184,15 +165,8 @@ int run_load(const Context& context, const BulkOptions& bulk) {
   };
   Pipeline pipeline(session, bulk.service, bulk.window, bulk.rate, on_reply);
   int64_t begin = mono_ms();
-  for (size_t i = 0; i < pairs.size(); ++i) {
-    const auto& [key, value] = pairs[i];
-    if (const std::string command = pack("put", key, value); loader.fits(command)) {
-      pipeline.submit(i, command);
-      continue;
-    }
-    pipeline.finish();
-    on_reply(i, loader.put(key, value));
-  }
+  for (size_t i = 0; i < pairs.size(); ++i)
+    pipeline.submit(i, pack("put", pairs[i].first, pairs[i].second));
   pipeline.finish();
   progress.finish();
   double seconds = static_cast<double>(mono_ms() - begin) / 1000.0;

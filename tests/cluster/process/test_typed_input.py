@@ -64,12 +64,10 @@ class TypedInput(unittest.TestCase):
         self.must('kv', 'cas', '++', '--absent', '--value', '++')
         self.assertEqual(self.must('kv', 'get', '++'), b'++\n')
 
-    def test_every_dump_loads(self):  # kSurelyTakenBytes
+    def test_a_dump_loads(self):
         self.must('kv', 'load', stdin=b'\xef\xbb\xbfsaved\t1\r\n\r\non\tWindows\r\n')
         self.assertEqual(self.must('kv', 'get', 'saved', '--raw'), b'1')
-        part = b'x' * 900_000  # of a value too large for one command
-        for _ in range(3):
-            self.must('kv', 'append', 'grown', stdin=part)
+        self.must('kv', 'append', 'grown', stdin=b'x' * 900_000)
         dump = self.must('kv', 'dump')
         self.must('kv', 'del', 'grown')
         self.must('kv', 'load', stdin=dump)  # which compares
@@ -79,6 +77,12 @@ class TypedInput(unittest.TestCase):
         self.assertIn(f'key "{long_key.decode()}": key or value is too large', error)
         self.assertIn('line 2 of the input has a second tab',
                       self.refused(2, 'kv', 'load', stdin=b'a\t1\nb\t2\t3\n'))
+
+    def test_a_value_is_never_loaded_in_parts(self):  # kSurelyTakenBytes
+        error = self.refused(1, 'kv', 'load', stdin=b'small\t1\nhuge\t' + b'x' * 2_700_000 + b'\n')
+        self.assertRegex(error, 'key "huge".*limits.payload_bytes .* at least 27000[0-9][0-9]')
+        for key in ('small', 'huge'):
+            self.assertEqual(self.run_cli('kv', 'get', key).returncode, 1)
 
     def test_a_range_has_as_many_keys_as_asked_for(self):  # kAnswerKeysMax
         lines = b''.join(b'range-%05d\t%d\n' % (i, i) for i in range(10_001))

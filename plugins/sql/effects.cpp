@@ -1,4 +1,4 @@
-// effects.cpp: hashes the rows that a statement changes, as SQLite's pre-update hook reports them.
+// effects.cpp: hashes the rows that a statement returns or changes.
 #include "effects.hpp"
 
 #include <array>
@@ -39,6 +39,15 @@ uint64_t hash_of_change(sqlite3* db, int what, const char* table, int64_t old_ro
   return hash_of({reinterpret_cast<const char*>(parts.data()), parts.size() * sizeof(uint64_t)});
 }
 
+// The order of a result counts, so each cell is hashed with all before it.
+uint64_t hash_with_row(uint64_t before, const Prepared& row) {
+  for (int column = 0; column < row.width; ++column) {
+    const std::array parts{before, hash_of(sqlite3_column_value(row.made, column))};
+    before = hash_of({reinterpret_cast<const char*>(parts.data()), sizeof parts});
+  }
+  return before;
+}
+
 }  // namespace
 
 void add_effects(const Host& host, const raftcs_sm::Query& query, const std::vector<Step>& steps,
@@ -56,16 +65,20 @@ void add_effects(const Host& host, const raftcs_sm::Query& query, const std::vec
   out->array(steps.size());
   for (Step step : steps) {
     digest = 0;
+    uint64_t returned = 0;
     engine.counts() = {};
     try {
       engine.transaction(query, [&] {
         set_time_and_seed(engine, step);
         engine.run(step.sql, step.parameters ? &*step.parameters : nullptr,
-                   [](const Prepared&) { return true; });
+                   [&](const Prepared& row) {
+                     returned = hash_with_row(returned, row);
+                     return true;
+                   });
       });
       out->array(2);
       out->integer(engine.counts().changes);
-      out->integer(static_cast<int64_t>(digest));
+      out->integer(static_cast<int64_t>(digest + returned));
     } catch (const raftcs_sm::Sqlite::Refused&) {
       out->nil();
     }

@@ -1,4 +1,4 @@
-// effects.hpp: the query `effects`, which compares what the variants of a statement change.
+// effects.hpp: the query `effects`, which compares what the variants of a statement do.
 #pragma once
 
 #include <vector>
@@ -8,8 +8,8 @@
 namespace sql {
 
 // Runs each step on the query's state, and adds [changes, digest] for it, or nil if SQLite refuses
-// it. The digest covers the old and new values of all changed rows, in any order. A text that is a
-// number counts as that number, so storing '007' or 7 in a cell is the same change.
+// it. The digest covers the old and new values of all changed rows, in any order, and the
+// result. A text that is a number counts as that number, so '007' and 7 in a cell are the same.
 void add_effects(const Host& host, const raftcs_sm::Query& query, const std::vector<Step>& steps,
                  Packer* out);
 

@@ -150,6 +150,10 @@ raftcs::Event SqlService::send(std::string_view payload, bool is_command) {
   return reply;
 }
 
+raftcs::Event SqlService::read(std::string_view query) {
+  return session().query(name_, query, fresh_);
+}
+
 std::vector<SqlResult> SqlService::results_of(const raftcs::Event& reply, size_t count) const {
   Json packed = unpacked(reply, settings_.size(), count);
   std::vector<SqlResult> results;
@@ -189,7 +193,7 @@ std::vector<SqlResult> SqlService::run_command(const std::string* statements, si
 std::vector<SqlResult> SqlService::run_query(const std::string* statements, size_t count,
                                              const Json& from) {
   if (from.is_null()) moment_ = new_moment();
-  return results_of(session().query(name_, run_of(statements, count, from), fresh_), count);
+  return results_of(read(run_of(statements, count, from)), count);
 }
 
 Json SqlService::rows_of(std::string_view sql, const SqlParameters& parameters) {

@@ -76,6 +76,7 @@ class SqlService {
                                    const Json& from = {});
   // Sends a raw command or a linearizable query, and returns the reply whatever its app code.
   raftcs::Event send(std::string_view payload, bool is_command);
+  raftcs::Event read(std::string_view query);  // as fresh as the user has asked for
   // Decodes the reply to `count` statements that follow `before` others. Throws SqlRefusal.
   Json unpacked(const raftcs::Event& reply, size_t before, size_t count) const;
   // Runs a query with a small result, and returns all its rows.

@@ -13,10 +13,24 @@ namespace tools {
 
 namespace {
 
-constexpr const char* kBindingRemedy =
-    ", so this attempt was not run. Add --numbers to bind such values as numbers, or --text to "
-    "bind them as text. For some of each, add --text and write cast(? as numeric). With --name, "
-    "keep the name: an earlier attempt may have run, and --text then returns its reply";
+bool is_query(const Statement& statement) { return statement.kind == StatementKind::kQuery; }
+
+[[noreturn]] void refuse_binding(const Statement& statement, const std::string& why) {
+  const std::string remedy =
+      ". Add --numbers to bind such values as numbers, or --text to bind them as text. For some of "
+      "each, add --text and write cast(? as numeric)";
+  const std::string text = "a value can be text or a number" + why;
+  if (is_query(statement)) throw Failure(kUsage, text + remedy);
+  throw Failure(kUsage, text + ", so this attempt was not run" + remedy +
+                            ". With --name, keep the name: an earlier attempt may have run, and "
+                            "--text then returns its reply");
+}
+
+// Recognizes postal codes and phone numbers such as 01234 and +49.
+bool is_written_as_code(std::string_view value) {
+  return value.starts_with('+') ||
+         (value.size() > 1 && value[0] == '0' && value[1] >= '0' && value[1] <= '9');
+}
 
 // Packs a decimal number as SQLite reads its literal. Returns false for any other value.
 bool put_if_number(std::string& out, const std::string& value) {
@@ -54,7 +68,7 @@ bool may_compute_with_values(const Statement& statement) {
   const auto is_at = [&](size_t at, std::string_view word) {
     return strncasecmp(statement.text.c_str() + at, word.data(), word.size()) == 0;
   };
-  if (statement.kind != StatementKind::kCommand) return false;
+  if (statement.kind != StatementKind::kCommand) return is_query(statement);
   if (!is_at(0, "insert") && !is_at(0, "replace"))
     return is_at(0, "update") || is_at(0, "delete") || is_at(0, "with");
   constexpr std::string_view kValues = "values";
@@ -69,7 +83,10 @@ std::vector<std::string> readings_of(const Statement& statement,
   constexpr size_t kReadingsMax = 32;
   std::vector<std::string> readings;
   const auto add = [&](auto is_number) {
-    std::string reading = sql_and_values(statement, values, is_number);
+    // A change is tried with 08 as a number too, because a wrong one cannot be taken back.
+    std::string reading = sql_and_values(statement, values, [&](size_t i) {
+      return is_number(i) && !(is_query(statement) && is_written_as_code(values[i]));
+    });
     if (std::ranges::find(readings, reading) == readings.end())
       readings.push_back(std::move(reading));
   };
@@ -81,7 +98,8 @@ std::vector<std::string> readings_of(const Statement& statement,
 }
 
 // What each reading does to the same state: [changes, digest], or null if it fails.
-Json effects_of(SqlService& service, const std::vector<std::string>& readings) {
+Json effects_of(SqlService& service, const Statement& statement,
+                const std::vector<std::string>& readings) {
   const SqlMoment moment = new_moment();
   std::string query;
   put_array(query, 2);
@@ -94,32 +112,36 @@ Json effects_of(SqlService& service, const std::vector<std::string>& readings) {
     put_integer(query, moment.seed);
   }
   try {
-    return service.unpacked(service.send(query, false), 0, readings.size());
+    return service.unpacked(is_query(statement) ? service.read(query) : service.send(query, false),
+                            0, readings.size());
   } catch (const SqlRefusal& refusal) {
     if (refusal.why() != SqlRefusal::kTooMuchWork) throw;
-    throw Failure(kUsage, std::string("a value can be text or a number, and trying both exceeds "
-                                      "the limits of a query") +
-                              kBindingRemedy);
+    refuse_binding(statement, ", and trying both exceeds the limits of a query");
   }
 }
 
-std::string effect_in_words(const Json& effect) {
+std::string effect_in_words(const Statement& statement, const Json& effect) {
   if (effect.is_null()) return "fails";
+  if (is_query(statement)) return "has one result";
   return "changes " + effect.at(0).dump() + (effect.at(0) == 1 ? " row" : " rows");
 }
 
 // If all readings fail, the command reports SQLite's error.
-void refuse_if_ambiguous(SqlService& service, const std::vector<std::string>& readings) {
+void refuse_if_ambiguous(SqlService& service, const Statement& statement,
+                         const std::vector<std::string>& values) {
+  const std::vector<std::string> readings = readings_of(statement, values);
   if (readings.size() < 2) return;
-  const Json effects = effects_of(service, readings);
+  const Json effects = effects_of(service, statement, readings);
   for (const Json& effect : effects) {
     if (effect == effects.front()) continue;
-    const std::string as_text = effect_in_words(effects.front());
-    const std::string as_numbers = effect_in_words(effect);
-    throw Failure(kUsage, "a value can be text or a number: the statement " + as_text +
-                              " with text, but " +
-                              (as_numbers == as_text ? "makes other changes" : as_numbers) +
-                              " with numbers" + kBindingRemedy);
+    const std::string as_text = effect_in_words(statement, effects.front());
+    std::string as_numbers = effect_in_words(statement, effect);
+    if (as_numbers == as_text) as_numbers = is_query(statement) ? "another" : "makes other changes";
+    refuse_binding(statement, std::string(": the statement ")
+                                  .append(as_text)
+                                  .append(" with text, but ")
+                                  .append(as_numbers)
+                                  .append(" with numbers"));
   }
 }
 
@@ -129,7 +151,7 @@ std::string bind_values(SqlService& service, const Statement& statement,
                         const std::vector<std::string>& values, NumberBinding binding) {
   if (values.empty()) return pack_sql(statement.text);
   if (binding == NumberBinding::kUnstated && may_compute_with_values(statement))
-    refuse_if_ambiguous(service, readings_of(statement, values));
+    refuse_if_ambiguous(service, statement, values);
   std::string out;
   put_array(out, 2);
   return out + sql_and_values(statement, values,

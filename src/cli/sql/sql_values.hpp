@@ -12,8 +12,8 @@ namespace tools {
 // How to bind the values that are decimal numbers. All other values are text.
 enum class NumberBinding { kUnstated, kText, kNumbers };
 
-// Returns the packed statement. kUnstated binds text, but first tries a change of rows both ways
-// in one query, and throws Failure if the changes differ.
+// Returns the packed statement. kUnstated binds text, but first tries the statement both ways on
+// one state, and throws Failure if the changes or the results differ.
 std::string bind_values(SqlService& service, const Statement& statement,
                         const std::vector<std::string>& values, NumberBinding binding);
 

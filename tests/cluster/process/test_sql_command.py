@@ -121,6 +121,21 @@ class Statements(SqlCommand):
                                    "strftime('%Y', at) < ?", 5, 2027, code=2))
         self.assertEqual(self.rows(everything), before)
 
+    def test_a_query_whose_result_depends_on_the_type_of_a_value_is_refused(self):
+        self.sql('create table t(id integer primary key, code text);'
+                 "insert into t values (1, '01234'), (2, '01234'), (3, '+49')")
+        repeated = 'select code from t group by code having count(*) > ?'
+        for arguments in ((repeated, 1), ('--stale', repeated, 1), ('select min(5, ?)', 3),
+                          ('select id from t order by id + 0 > ? desc, id', 1)):
+            self.assertRegex(self.refusal(*arguments, code=2),
+                             'one result with text, but another with numbers.*--numbers')
+        self.assertEqual(self.rows('--numbers', repeated, 1), [('01234',)])
+        self.assertEqual(self.rows('--text', repeated, 1), [])
+        by_code = 'select id from t where code = ? and id > ?'
+        self.assertEqual(self.rows(by_code, '01234', 1), [(2,)])
+        self.assertEqual(self.rows(by_code, '+49', 1), [(3,)])
+        self.assertEqual(len(self.rows('select random() from t order by random() limit ?', 2)), 2)
+
     def test_a_value_that_is_only_stored_is_kept_as_typed(self):
         self.sql('create table t(id integer primary key, code text, price real, other,'
                  " twice as (price * 2), check(code not like '2%'))")

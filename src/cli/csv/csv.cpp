@@ -70,7 +70,9 @@ SeparatorFit try_separator(const TextSource& source, char separator) {
 char detected_separator(const TextSource& source, const CsvOptions& options) {
   std::vector<SeparatorFit> all;
   for (const char each : {',', ';', '\t', '|'}) all.push_back(try_separator(source, each));
-  const SeparatorFit comma = all[0];
+  const SeparatorFit comma = all[0], tab = all[2];
+  const bool is_tsv = options.file_name.ends_with(".tsv");
+  if (is_tsv && tab.cells > 1) return '\t';
   if (options.notation == NumberNotation::decimal_comma) all.erase(all.begin());
   std::ranges::stable_sort(all, std::greater(), &SeparatorFit::rank);
   const SeparatorFit& best = all[0];
@@ -81,8 +83,9 @@ char detected_separator(const TextSource& source, const CsvOptions& options) {
   if (best.cells > 1) return best.separator;
   if (comma.cells > 1) return ',';
   // If most rows have a separator, the first line may be a title. Splitting refuses such a file.
-  const bool may_have_title = options.writer != CsvWriter::exact && 2 * best.split_rows > best.rows;
-  return may_have_title ? best.separator : kNoSeparator;
+  const SeparatorFit& body = is_tsv ? tab : best;
+  const bool may_have_title = options.writer != CsvWriter::exact && 2 * body.split_rows > body.rows;
+  return may_have_title ? body.separator : kNoSeparator;
 }
 
 }  // namespace

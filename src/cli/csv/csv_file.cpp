@@ -37,7 +37,9 @@ std::wstring folded_name(std::string_view name) {
   const locale_t before = uselocale(kUtf8);
   wide.resize(std::min(wide.size(), std::mbstowcs(wide.data(), bare.c_str(), wide.size())));
   for (wchar_t& c : wide)
-    c = c == ' ' || c == '-' ? L'_' : static_cast<wchar_t>(std::towupper(static_cast<wint_t>(c)));
+    c = c == ' ' || c == '-' || c == '.'
+            ? L'_'
+            : static_cast<wchar_t>(std::towupper(static_cast<wint_t>(c)));
   uselocale(before);
   return wide;
 }

@@ -10,8 +10,8 @@
 
 namespace tools {
 
-// Finds a name that is equal, or else the only one that differs just in case, or in blanks, hyphens
-// and underscores.
+// Finds a name that is equal, or else the only one that differs just in case, or in blanks,
+// hyphens, dots and underscores.
 std::optional<size_t> position_of_name(const std::vector<std::string>& names,
                                        const std::string& name);
 

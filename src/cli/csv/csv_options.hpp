@@ -28,6 +28,7 @@ struct CsvOptions {
   bool fills_defaults = false;
   bool has_header = true;
   bool keeps_empty_rows = false;
+  std::string file_name{};  // the ending .tsv announces tabs
 };
 
 // All options but --encoding need `needed`, unless that is null.

@@ -94,6 +94,7 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->callback([&context, options] {
     context.needed_role = "read and the role write";
     options->import.csv.has_header = !options->no_header;
+    options->import.csv.file_name = options->import.file;
     context.action = [&context, options] {
       SqlService service(context, options->service);
       return import_file(context, service, options->import);

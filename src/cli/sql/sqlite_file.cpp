@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 #include <unistd.h>
 
+#include <fstream>
 #include <utility>
 
 #include "tools/common/api.hpp"
@@ -36,6 +37,16 @@ std::string_view bytes_of(const void* data, int size) {
   return {static_cast<const char*>(data), static_cast<size_t>(size)};
 }
 
+// The header has the version of the SQLite that wrote the file last, as in 3040001.
+int64_t writer_version_of(const std::string& path) {
+  constexpr std::streamoff kVersionOffset = 96;
+  std::ifstream file(path, std::ios::binary);
+  file.seekg(kVersionOffset);
+  int64_t version = 0;
+  for (int i = 0; i < 4; ++i) version = version * 256 + file.get();
+  return file ? version : 0;
+}
+
 }  // namespace
 
 void SqliteFile::Close::operator()(sqlite3* db) const { sqlite3_close_v2(db); }
@@ -52,7 +63,27 @@ SqliteFile::SqliteFile(std::string path) : path_(std::move(path)) {
     open(address + "&immutable=1");
     code = sqlite3_exec(db_.get(), "select 1 from sqlite_schema", nullptr, nullptr, nullptr);
   }
+  if (code == SQLITE_CORRUPT) refuse_newer_schema();
   if (code != SQLITE_OK) fail(code);
+}
+
+// SQLite reports a schema that it cannot parse as corrupt, also if all its pages are sound.
+void SqliteFile::refuse_newer_schema() const {
+  const std::string words = sqlite3_errmsg(db_.get());
+  const int64_t version = writer_version_of(path_);
+  if (version <= sqlite3_libversion_number()) return;
+  // writable_schema skips what cannot be parsed, but also the check of the size. So that is first.
+  const int code = sqlite3_exec(
+      db_.get(), "pragma schema_version; pragma writable_schema=on; select * from sqlite_schema",
+      nullptr, nullptr, nullptr);
+  if (code != SQLITE_OK) fail_corrupt(words);
+  throw Failure(kUsage, terminal_text(path_) + " was written by SQLite " +
+                            std::to_string(version / 1'000'000) + "." +
+                            std::to_string(version / 1'000 % 1'000) + ", and SQLite " +
+                            sqlite3_libversion() +
+                            " of this command cannot read its schema: " + terminal_text(words) +
+                            ". Use the newer SQLite to rewrite or drop that object in a copy, and "
+                            "import the copy");
 }
 
 void SqliteFile::open(const std::string& address) {

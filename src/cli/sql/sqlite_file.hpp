@@ -47,6 +47,7 @@ class SqliteFile {
     void operator()(sqlite3* db) const;
   };
   void open(const std::string& address);
+  void refuse_newer_schema() const;
   [[noreturn]] void fail(int code) const;
   [[noreturn]] void fail_corrupt(const std::string& what) const;
 

@@ -202,6 +202,7 @@ CLI::App* add_transfer(CLI::App& parent, Context& context, const char* name, con
     if (transfer->file.empty() && transfer->table.find_first_of("./-") != std::string::npos)
       std::swap(transfer->table, transfer->file);
     if (transfer->file == "-") transfer->file.clear();
+    transfer->format.csv.file_name = transfer->file;
     context.action = [&context, transfer, run] { return run(context, *transfer); };
   });
   return command;

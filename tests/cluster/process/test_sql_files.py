@@ -190,6 +190,28 @@ class Files(unittest.TestCase):
             self.assertIn(why, self.sql('import', path, code=2))
             self.assertEqual(self.sql('.tables'), 'orders\n')
 
+    def test_a_file_of_a_newer_sqlite_is_not_called_corrupt(self):  # kVersionOffset
+        path = self.database('newer.db', '''
+            create table t(a); insert into t values (zeroblob(9000)); create view v as select 1;
+            pragma writable_schema = on;
+            update sqlite_schema set sql = 'create view v as new syntax' where name = 'v';''')
+
+        def refusal(version):
+            with open(path, 'r+b') as file:
+                file.seek(96)
+                file.write(version.to_bytes(4, 'big'))
+            return self.sql('import', path, code=2)
+
+        self.assertIn('is corrupt', refusal(3_008_000))
+        self.assertRegex(refusal(3_999_000), r'written by SQLite 3\.999, .* its schema: .*\(v\)')
+        os.truncate(path, 8192)
+        self.assertIn('is corrupt', refusal(3_999_000))
+
+    def test_a_tsv_file_with_commas(self):
+        with open(self.path('t.tsv'), 'w', encoding='ascii') as file:
+            file.write('id\tlast, first\n1\tLee, Ann\n')
+        self.assertEqual(self.sql('import', file.name), 'imported 1 row into t\n')
+
     def test_an_interrupted_import_resumes(self):
         count = 100_000
         path = self.database('many.db', f'''

@@ -71,6 +71,20 @@ TEST(Csv, IsReadAlikeHoweverItWasSaved) {
   EXPECT_EQ(read(source_of("sep=;\r\nid;item, or two\r\n1;x\r\n")), "id|item, or two|3:1|x|");
 }
 
+TEST(Csv, ATsvFileMayHaveCommasInItsFields) {
+  const CsvOptions tsv{.file_name = "people.tsv"};
+  const TextSource both = source_of("id\tlast, first\n1\tLee, Ann\n");
+  EXPECT_EQ(read(both, tsv), "id|last, first|2:1|Lee, Ann|");
+  expect_refusal([&] { read(both); }, "choose with --separator");
+  EXPECT_EQ(read(source_of("name\nLee, Ann\nNg, Bo\n"), tsv), "name|2:Lee, Ann|3:Ng, Bo|");
+  EXPECT_EQ(read(source_of("id,name\n1,Ann\n"), tsv), "id|name|2:1|Ann|");
+}
+
+TEST(Csv, ADotInANameMatchesAnUnderscore) {
+  EXPECT_EQ(position_of_name({"id", "name_official"}, "name.official"), size_t{1});
+  EXPECT_EQ(position_of_name({"a_b", "a.b"}, "a.b"), size_t{1});
+}
+
 TEST(Csv, ABlankIsPartOfTheSeparatorOnlyIfItFollowsAllOfThem) {
   EXPECT_EQ(read(source_of("a, b\n1,  x \n")), "a|b|2:1| x |");
   EXPECT_EQ(read(source_of("a,b\n1, x\n")), "a|b|2:1| x|");

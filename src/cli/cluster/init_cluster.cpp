@@ -1,10 +1,15 @@
 // init_cluster.cpp: `raftcs init-cluster` writes the keys and settings of a new secured cluster.
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <set>
 
+#include "cli/backup/backup_target.hpp"
 #include "cli/context.hpp"
 
 namespace tools {
@@ -27,14 +32,20 @@ struct InitialCluster {
 InitialCluster initial_cluster(const std::vector<std::string>& arguments) {
   InitialCluster cluster;
   std::vector<std::string> items;
+  std::set<std::string> addresses;
   for (std::string text : arguments) {
+    if (text.contains('@'))
+      throw Failure(kUsage, "the member " + text + " has a user name; give only its host");
     text = CLI::detail::find_and_replace(text, "tcp://", "");
     if (text.find('/') == std::string::npos) text += ":7101/" + text + ":7001";
     const std::string id = std::to_string(items.size() + 1);
     items.push_back(join({id, text}, "="));
     const std::vector<std::string> parts = CLI::detail::split(text + "/", '/');
-    if (std::ranges::count(cluster.members, parts.at(0), &InitialMember::peer_address) > 0)
-      throw Failure(kUsage, "two members have the address " + parts.at(0) + "; give each its own");
+    for (const std::string& address : {parts.at(0), parts.at(1)})
+      if (!address.empty() && !addresses.insert(CLI::detail::to_lower(address)).second)
+        throw Failure(kUsage,
+                      "the address " + address +
+                          " occurs twice; give each member its own peer port and client port");
     cluster.members.push_back({"node" + id, parts.at(0), parts.at(1)});
   }
   cluster.list = join(items, ",");
@@ -119,6 +130,18 @@ void write_cluster_files(const InitRequest& request, const InitialCluster& clust
   }
 }
 
+// Otherwise a power failure could leave the directory with its final name and empty files.
+void sync_cluster_files(const std::filesystem::path& path) {
+  if (std::filesystem::is_directory(path))
+    for (const auto& entry : std::filesystem::directory_iterator(path))
+      sync_cluster_files(entry.path());
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const int error = fd >= 0 && ::fsync(fd) == 0 ? 0 : errno;
+  if (fd >= 0) ::close(fd);
+  if (error != 0 && error != EINVAL)  // some file systems cannot sync directories
+    throw std::system_error(error, std::generic_category(), "cannot sync " + path.string());
+}
+
 int init_cluster(const InitRequest& request) {
   const InitialCluster cluster = initial_cluster(request.members);
   check_admin_name(request.admin, cluster);
@@ -126,6 +149,10 @@ int init_cluster(const InitRequest& request) {
     throw Failure(kUsage, "--install-dir needs an absolute path, such as /etc/raftcs");
   const std::filesystem::path target =
       (std::filesystem::absolute(request.directory) / "").lexically_normal().parent_path();
+  if (target.native().contains(','))
+    throw Failure(kUsage, target.string() +
+                              " has a comma, which separates the files in RAFTCS_SERVER_KEY. "
+                              "Choose a path without one");
   if (std::filesystem::exists(target))
     throw Failure(kFailed, request.directory + " already exists and was not changed, because it " +
                                "may hold the keys of a cluster. Choose a new directory");
@@ -134,12 +161,14 @@ int init_cluster(const InitRequest& request) {
     throw std::system_error(errno, std::generic_category(), "cannot create " + request.directory);
   try {
     write_cluster_files(request, cluster, draft, target);
+    sync_cluster_files(draft);
     std::filesystem::rename(draft, target);
   } catch (const std::exception&) {
     std::error_code ignored;
     std::filesystem::remove_all(draft, ignored);
     throw;
   }
+  sync_directory_of(target);
   const std::string& at = target.native();
   write_out(request.install_dir.empty()
                 ? "Start each member N: raftcs-server --config " + at + "/nodeN/server.toml\n"

@@ -84,6 +84,17 @@ class TypedInput(unittest.TestCase):
         for key in ('small', 'huge'):
             self.assertEqual(self.run_cli('kv', 'get', key).returncode, 1)
 
+    def test_init_cluster_writes_no_files_that_cannot_work(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for name, members, why in (('user', 'root@127.0.0.1', 'user name'),
+                                   ('clients', 'a:1/a:2 a:3/A:2', 'occurs twice'),
+                                   ('both', 'a:1/a:1', 'occurs twice'),
+                                   ('crossed', 'a:1/a:2 a:2/a:3', 'occurs twice'),
+                                   ('a,b', 'a', 'has a comma')):
+            self.assertIn(why, self.refused(2, 'init-cluster', os.path.join(folder, name),
+                                            *members.split(), '--admin', 'ann'))
+        self.assertEqual(os.listdir(folder), [])
+
     def test_a_range_has_as_many_keys_as_asked_for(self):  # kAnswerKeysMax
         lines = b''.join(b'range-%05d\t%d\n' % (i, i) for i in range(10_001))
         self.must('kv', 'load', '--verify-none', stdin=lines)

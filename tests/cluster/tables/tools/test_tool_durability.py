@@ -52,6 +52,13 @@ class Durability(unittest.TestCase):
     def test_keys(self):
         self.assert_ends_with(['keygen', self.out / 'ann'], 'ann.key', 'out', 'ann.pub', 'out')
 
+    def test_the_files_of_a_new_cluster(self):
+        self.assert_ends_with(['init-cluster', self.out / 'new', '127.0.0.1', '--admin', 'ann'],
+                              '> new', 'out')
+        self.assertLessEqual({path.name for path in (self.out / 'new').rglob('*')},
+                             set(self.steps()))
+        self.assertTrue(self.steps()[-3].startswith('new.'))
+
     def test_a_backup(self):
         self.assert_ends_with(['backup', self.out / 'all'], 'all.part', '> all', 'out')
 

@@ -280,10 +280,12 @@ Result<std::shared_ptr<LoadedCode>> load_embedded_code(const WorkerSetup& setup,
   code->is_embedded = true;
   code->is_identified = !build_id.empty();
   if (code->is_identified) code->label += ", build " + build_id;
-  code->digest =
-      sha256_hex(code->is_identified
-                     ? build_id
-                     : version + tables::review_deployment({}, {}, code->definition).interface);
+  // The digest must not depend on the feature level.
+  code->digest = sha256_hex(
+      code->is_identified
+          ? build_id
+          : version +
+                tables::review_deployment({}, {}, code->definition, rsm::kLevelFloor).interface);
   code->for_callers = tables::CallerCode::of(type);
   code->allows_concurrent_queries = code->for_callers != nullptr;
   return std::shared_ptr<LoadedCode>(code);

@@ -147,7 +147,8 @@ tables::DeploymentPlan Deployer::plan_for(const std::vector<tables::MemberView>&
                          .file = code_.usable_file(),
                          .running = code_.running().get(),
                          .accepted = term_.accepted,
-                         .awaits_any_index = term_.awaits_any_index});
+                         .awaits_any_index = term_.awaits_any_index,
+                         .level = node_.cluster_level});
 }
 
 std::optional<bool> Deployer::is_file_everywhere() {

@@ -274,7 +274,7 @@ class DeploymentPlanner {
 
   bool has_other_interface(const Code& code) const {
     return code.is_identified == (record_.protection == Protection::unidentified) ||
-           review_code(applied_, code).interface != applied_.get(kInterfaceKey);
+           review_code(applied_, code, view_.level).interface != applied_.get(kInterfaceKey);
   }
 
   void adopt() {
@@ -309,7 +309,7 @@ class DeploymentPlanner {
     const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
-    const Review review = review_code(applied_, code);
+    const Review review = review_code(applied_, code, view_.level);
     // The admin has weighed the hazards against the interface that this code replaces.
     if (is_declarations_id(record_.accepted) && review.interface != applied_.get(kInterfaceKey) &&
         record_.accepted != declarations_id(code.definition))
@@ -445,10 +445,10 @@ Definition bound_to(const store::Tree& applied, const Code& code) {
 
 // The schema alone cannot tell code from before a drop from code that reuses the name. The active
 // digest is exempt, because its layout changes only with its declarations.
-Review review_code(const store::Tree& applied, const Code& code) {
+Review review_code(const store::Tree& applied, const Code& code, uint32_t level) {
   const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
   Review review =
-      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition);
+      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition, level);
   if (code.is_identified && review.row_hazards.empty() && is_extended_schema(schema) &&
       code.digest != read_record(applied).active &&
       applied.get(layout_key(code.digest)).value_or(review.layout) != review.layout)

@@ -30,6 +30,7 @@ struct LeaderView {
   std::string accepted{};             // by an admin, and not yet recorded
   // The leader lacks the active code of some service, and its own may need a new index.
   bool awaits_any_index = false;
+  uint32_t level = rsm::kLevelMax;  // the cluster's feature level
 };
 
 struct DeploymentPlan {
@@ -46,7 +47,7 @@ DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& vie
 // Requires: the code fits the schema.
 Definition bound_to(const store::Tree& applied, const Code& code);
 // Compares the code with the recorded deployments. Requires: it fits the schema.
-Review review_code(const store::Tree& applied, const Code& code);
+Review review_code(const store::Tree& applied, const Code& code, uint32_t level = rsm::kLevelMax);
 
 // Whether a leader with this code may run commands, once it has recorded that.
 bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,

@@ -19,10 +19,39 @@ namespace {
 
 // An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
 constexpr size_t kInterfaceBytesMax = 512 << 10;
+// A type's digest is written as an enumeration of one string, so that a signature still parses.
+constexpr std::string_view kTypeDigestMark = "raftcs.digest:";
+constexpr size_t kTypeDigestDigits = 16;
+constexpr size_t kShortTypeBytesMax = 64;
 constexpr std::string_view kOfArgument = ", argument ";
 constexpr std::string_view kRecord = "record";  // for a row, whose fields are listed separately
 constexpr std::array kMethodLabels{
     "command", "query", "the timer hook", "the session start hook", "the session end hook", "task"};
+
+// The signatures whose long types are digests. The first choice that fits is stored.
+enum class DigestsIn : uint8_t { nothing, methods, everything };
+
+// Inner types go first, so that as much structure as possible remains to be compared.
+void shorten_type(Type* type) {
+  for (Type& part : type->parts) shorten_type(&part);
+  for (Field& field : type->fields) shorten_type(&field.type);
+  const std::string text = text_of(*type);
+  if (text.size() <= kShortTypeBytesMax || type->kind == Type::Kind::optional) return;
+  *type = Type(Type::Kind::text, "enum");
+  Out(&type->choices.emplace_back())
+      .text(std::string(kTypeDigestMark) + sha256_hex(text).substr(0, kTypeDigestDigits));
+}
+
+bool is_type_digest(const Type& type) {
+  return type.choices.size() == 1 && type.choices[0].contains(kTypeDigestMark);
+}
+
+std::string recorded_text(const Type& type, bool has_digests) {
+  if (!has_digests) return text_of(type);
+  Type shortened = type;
+  shorten_type(&shortened);
+  return text_of(shortened);
+}
 
 struct CodeInterface {
   std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
@@ -35,6 +64,15 @@ struct CodeInterface {
   // These are not stored.
   std::map<std::string, std::vector<Field>> arguments;   // for their former names
   std::set<std::pair<std::string, std::string>> inputs;  // each path
+
+  static CodeInterface of(const Definition& code, DigestsIn digests) {
+    CodeInterface all;
+    for (const Table& table : code.tables) all.add(table, digests == DigestsIn::everything);
+    for (const Method& method : code.methods) all.add(method, digests != DigestsIn::nothing);
+    for (const TableIndex& index : code.indexes)
+      all.signatures["index " + index.name] = text_of(index);
+    return all;
+  }
 
   static CodeInterface decode(std::string_view bytes) {
     CodeInterface all;
@@ -99,22 +137,30 @@ struct CodeInterface {
     return parsed ? std::move(*parsed) : Definition();
   }
 
-  void add(const Table& table) {
+  void add(const Table& table, bool has_digests) {
     const bool is_record = table.row.kind == Type::Kind::record;
     signatures["table " + table.name] =
-        text_of(table.key) + " -> " + (is_record ? std::string(kRecord) : text_of(table.row));
+        recorded_text(table.key, has_digests) + " -> " +
+        (is_record ? std::string(kRecord) : recorded_text(table.row, has_digests));
     for (const Field& field : table.row.fields)
-      signatures["table " + table.name + ", field " + field.name] = text_of(field.type);
+      signatures["table " + table.name + ", field " + field.name] =
+          recorded_text(field.type, has_digests);
   }
 
-  void add(const Method& method) {
+  void add(const Method& method, bool has_digests) {
     std::string label = kMethodLabels.at(static_cast<size_t>(method.kind));
     if (method.name.empty()) {
       signatures.try_emplace(label);
       return;
     }
     label += " " + method.name;
-    signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
+    std::string types;
+    for (const Field& argument : method.arguments)
+      types.append(types.empty() ? "" : ", ")
+          .append(argument.name)
+          .append(": ")
+          .append(recorded_text(argument.type, has_digests));
+    signatures[label] = "(" + types + ") -> " + recorded_text(method.result, has_digests);
     if (method.period_ms != 0)
       signatures[label] += " every " + std::to_string(method.period_ms) + " ms";
     positions.try_emplace(label);
@@ -349,7 +395,9 @@ class ReplacementCheck {
 
   void compare_types(const std::string& place, const Type& stored, const Type& active,
                      const Type& code) {
-    const Type &kept = present_type(stored), &old = present_type(active), &now = present_type(code);
+    const Type &kept = present_type(stored), &now = present_type(code);
+    // A digest names no fields, so the active code may have any stored one.
+    const Type& old = is_type_digest(present_type(active)) ? kept : present_type(active);
     compare(place, kept.fields, old.fields, now.fields);
     for (size_t i = 0; i < std::min(kept.parts.size(), now.parts.size()); ++i)
       compare_types(place, kept.parts[i], i < old.parts.size() ? old.parts[i] : old, now.parts[i]);
@@ -404,6 +452,53 @@ void keep_positions(const std::vector<std::string>& before, std::vector<std::str
   }
 }
 
+// Gives each signature that `code` has not changed its whole types again.
+void expand_digests(const Definition& code, const CodeInterface& after, CodeInterface* before,
+                    Review* review) {
+  const CodeInterface shortened = CodeInterface::of(code, DigestsIn::everything);
+  for (auto& [label, signature] : before->signatures) {
+    const auto now = shortened.signatures.find(label);
+    if (now == shortened.signatures.end() || !signature.contains(kTypeDigestMark)) continue;
+    if (signature == now->second)
+      signature = after.signatures.at(label);
+    else if (!label.starts_with("table "))
+      review->warnings.push_back(
+          label +
+          ": its long types are recorded only as digests, so check yourself that they "
+          "keep their meaning for running clients");
+  }
+}
+
+// `merged` is `after` with what earlier deployments have left. The least useful facts go first.
+std::string record_interface(const Definition& code, CodeInterface merged, CodeInterface after,
+                             uint32_t level, Review* review) {
+  std::string bytes;
+  const auto fits = [&bytes](const CodeInterface& candidate) {
+    bytes = candidate.encode();
+    return bytes.size() <= kInterfaceBytesMax;
+  };
+  if (fits(merged) || fits(after)) return bytes;
+  if (level >= kLevelTypeDigests) {
+    for (const DigestsIn digests :
+         {DigestsIn::nothing, DigestsIn::methods, DigestsIn::everything}) {
+      merged.signatures = after.signatures = CodeInterface::of(code, digests).signatures;
+      CodeInterface without_defaults = after;
+      without_defaults.defaults.clear();
+      if (fits(merged) || fits(after) || fits(without_defaults)) return bytes;
+    }
+  }
+  after.defaults.clear();
+  review->warnings.emplace_back(
+      "the code has too many declarations to record, so the next deployment cannot be compared "
+      "with all of them");
+  std::erase_if(after.signatures, [level](const auto& each) {
+    return level < kLevelTypeDigests || !each.first.starts_with("table ");
+  });
+  if (fits(after)) return bytes;
+  after.signatures.clear();
+  return fits(after) ? bytes : std::string();
+}
+
 }  // namespace
 
 std::vector<std::string> Review::hazards() const {
@@ -412,16 +507,14 @@ std::vector<std::string> Review::hazards() const {
   return all;
 }
 
-Review review_deployment(std::string_view schema, std::string_view interface, Definition code) {
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code,
+                         uint32_t level) {
   CodeInterface before = CodeInterface::decode(interface);
-  CodeInterface after;
-  for (const Table& table : code.tables) after.add(table);
-  for (const Method& method : code.methods) after.add(method);
-  for (const TableIndex& index : code.indexes)
-    after.signatures["index " + index.name] = text_of(index);
+  CodeInterface after = CodeInterface::of(code, DigestsIn::nothing);
   (void)bind(schema, &code);
   Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
   review.layout = layout_of(code);
+  if (interface.contains(kTypeDigestMark)) expand_digests(code, after, &before, &review);
   const Definition active = before.declarations();
   if (const auto stored = read_schema(schema))
     ReplacementCheck(&review).compare("table '", *stored, active.tables, code.tables);
@@ -438,17 +531,7 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
       note_move(place, before, &review);
     keep_positions(names, &merged.positions[place]);
   }
-  review.interface = merged.encode();
-  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
-  after.signatures.clear();
-  after.defaults.clear();
-  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
-  if (review.interface.size() > kInterfaceBytesMax) {
-    review.interface.clear();
-    review.warnings.emplace_back(
-        "the code has too many methods to record, so the next deployment cannot be compared with "
-        "it");
-  }
+  review.interface = record_interface(code, std::move(merged), std::move(after), level, &review);
   return review;
 }
 

@@ -8,9 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "rsm/ops.hpp"
 #include "tables/types/definition.hpp"
 
 namespace raftcs::tables {
+
+// An interface that is too large has digests for its long types, instead of no signatures.
+constexpr uint32_t kLevelTypeDigests = 13;
 
 constexpr const char* kUnprotectedWarning =
     "this deployment makes the service unprotected: members keep no copy of its code, and a "
@@ -34,7 +38,9 @@ struct Review {
   std::vector<std::string> hazards() const;  // of both kinds
 };
 
-// `interface` is that of the previous review, or empty. Requires: the code fits the schema.
-Review review_deployment(std::string_view schema, std::string_view interface, Definition code);
+// `interface` is that of the previous review, or empty. The cluster's feature level decides what
+// the new one records. Requires: the code fits the schema.
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code,
+                         uint32_t level = rsm::kLevelMax);
 
 }  // namespace raftcs::tables

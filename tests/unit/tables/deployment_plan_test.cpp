@@ -20,6 +20,10 @@ struct Letter final : tables::Code {
       definition = tables::parse_definition(kTable + "\ntable by: index t(" + digest + ")").value();
     else if (letter == 'T')
       definition = tables::parse_definition(kTable).value();
+    else if (letter == 'L')  // its signature exceeds 512 KiB
+      definition =
+          tables::parse_definition("query f() -> enum[\"" + std::string(600'000, 'x') + "\"]")
+              .value();
   }
   Result<std::unique_ptr<tables::Worker>> start_worker() override {
     return Status(RAFTCS_ERR_UNSUPPORTED, "planning starts no worker");
@@ -33,8 +37,10 @@ class DeploymentPlan : public testing::Test {
   std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
     for (int step = 0; step < 5; ++step) {
       const tables::DeploymentRecord now = record();
-      tables::LeaderView view{
-          .cluster = cluster, .accepted = accept, .awaits_any_index = awaits_any_index};
+      tables::LeaderView view{.cluster = cluster,
+                              .accepted = accept,
+                              .awaits_any_index = awaits_any_index,
+                              .level = level};
       for (size_t i = 0; i < files.size(); ++i) view.members.push_back(member(i, files[i], now));
       std::swap(view.members[0], view.members[leader]);
       const Letter file(files[leader]);
@@ -76,6 +82,7 @@ class DeploymentPlan : public testing::Test {
   std::unique_ptr<store::Store> rows = std::move(store::Store::create().value());
   std::string cluster = "first";
   bool keeps_copies = true, awaits_any_index = false;
+  uint32_t level = rsm::kLevelMax;
   std::map<size_t, std::string> disks, copies;
   tables::DeploymentPlan plan;
 };
@@ -322,6 +329,18 @@ TEST_F(DeploymentPlan, ARestoreKeepsTheProtection) {
   cluster = "restored";
   for (const char* files : {"A", "AB"}) settle(files);
   EXPECT_EQ(settle("AB", 1), "A");
+}
+
+TEST_F(DeploymentPlan, Level13RecordsOmittedSignatures) {
+  const auto has_signature = [this] {
+    return rows->tree().get(tables::kInterfaceKey).value_or("").contains("() -> ");
+  };
+  level = 12;
+  EXPECT_EQ(settle("L"), "L");
+  EXPECT_FALSE(has_signature());
+  level = 13;
+  EXPECT_EQ(settle("L"), "L");
+  EXPECT_TRUE(has_signature());
 }
 
 TEST_F(DeploymentPlan, TheHistoryIsBounded) {

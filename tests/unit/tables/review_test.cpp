@@ -168,6 +168,62 @@ TEST(Review, ATypeWithAnotherMeaningOfTheSameBytesIsAHazard) {
             Lines());
 }
 
+// Its signatures exceed 512 KiB, because of nine declarations that have the same long type.
+std::string with_long_types(const std::string& code, const std::string& kind = "query") {
+  const std::string type = "enum[\"" + std::string(60'000, 'x') + "\"]";
+  std::string text = code;
+  for (int i = 0; i < 9; ++i)
+    text.append("\n" + kind)
+        .append(" long")
+        .append(std::to_string(i))
+        .append(kind == "query" ? "() -> " : ": int -> ")
+        .append(type);
+  return text;
+}
+
+TEST(Review, LongTypesHideNoHazard) {
+  const std::string padding = ", " + std::string(70, 'p') + ": int = 0}}";
+  for (const std::string kind : {"query", "table"}) {
+    for (const auto& [first, second] : std::vector<std::pair<std::string, std::string>>{
+             {"table t: int -> {cents: int = 0}", "table t: int -> {sum: int = 0}"},
+             {"table t: int -> {r: {a: int = 0" + padding,
+              "table t: int -> {r: {b: int = 0" + padding},
+             {"command f(ttl: int)", "command f(ttl: duration)"}}) {
+      const tables::Review review =
+          review_of_last({with_long_types(first, kind), with_long_types(second, kind)});
+      EXPECT_EQ(review.hazards().size(), 1u) << kind << second;
+      EXPECT_EQ(review.warnings, Lines());
+      EXPECT_LE(review.changes.size(), 2u);
+    }
+  }
+}
+
+TEST(Review, SignaturesThatLevel12OmittedHoldNothing) {
+  auto first = tables::parse_definition(with_long_types("table t: int -> {a: int = 0}")).value();
+  const std::string omitted = tables::review_deployment({}, {}, first, 12).interface;
+  EXPECT_EQ(omitted[0], '\0');  // the number of signatures
+  const std::string schema = tables::bind({}, &first).value();
+  const tables::Review again = tables::review_deployment(schema, omitted, first);
+  EXPECT_EQ(again.hazards(), Lines());
+  EXPECT_NE(again.interface, omitted);
+  const auto renamed = tables::parse_definition("table t: int -> {b: int = 0}").value();
+  EXPECT_EQ(tables::review_deployment(schema, omitted, renamed).hazards(), Lines());
+  EXPECT_EQ(tables::review_deployment(schema, again.interface, renamed).hazards().size(), 1u);
+}
+
+TEST(Review, ReadsADigestAsLevel13StoresIt) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample =
+      "\x01\x07query f\x2c() -> enum[\"raftcs.digest:4ebec04423255d6f\"]\0\0"sv;
+  const auto review_with = [&](char letter) {
+    const std::string text = "query f() -> enum[\"" + std::string(70, letter) + "\"]";
+    return tables::review_deployment({}, kSample, tables::parse_definition(text).value());
+  };
+  EXPECT_EQ(review_with('a').changes, Lines());
+  EXPECT_EQ(review_with('a').warnings, Lines());
+  EXPECT_EQ(review_with('b').warnings.size(), 1u);
+}
+
 TEST(Review, ListsEachChange) {
   EXPECT_EQ(review_of_last({"table t: str -> {a: int, b: int}",
                             "table u was t: str -> {c was a: int, b: int}"})

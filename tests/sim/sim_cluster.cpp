@@ -316,6 +316,7 @@ Report Cluster::run() {
     if (!healed_) continue;
     look_for_leader();
     if ((report_.events & 63) != 0) continue;
+    if (p_.tables > 0 && p_.code_changes) tables_.accept_without_frozen_nodes();
     done = leader_at_ != Mono::never() && clients_done() && replicas_equal() &&
            operations_done() && (!must_bear_a_loss() || status_allows_a_loss()) &&
            replicas_healthy() && tables_.unfinished().empty();

@@ -143,6 +143,27 @@ size_t SimTables::deploy(size_t release) {
   return std::exchange(wanted_, release);
 }
 
+// A frozen node reports no file, and the others may be no majority of changed files. The operator
+// then accepts the code, as for a hotfix.
+void SimTables::accept_without_frozen_nodes() {
+  if (!cluster_.anybody_frozen() || cluster_.now_ < next_accept_at_) return;
+  const std::string prefix = "release-" + std::to_string(wanted_) + ".";
+  for (const auto& [service, name] : cluster_.model_.table_services()) {
+    const std::string active = oracle_.active_code(service);
+    SimNode* const leader = cluster_.serving_leader();
+    if (active.empty() || active.starts_with(prefix) || leader == nullptr) continue;
+    next_accept_at_ = cluster_.now_ + kNsPerSecond;
+    const std::string digest = build(*leader, wanted_)->digest;
+    oracle_.accepted(digest);
+    cluster_.ask(*leader, "deployment_accept",
+                 std::string(R"({"name":")")
+                     .append(name)
+                     .append(R"(","digest":")")
+                     .append(digest)
+                     .append("\"}"));
+  }
+}
+
 // T16
 std::string SimTables::undeployed() {
   const std::string prefix = "release-" + std::to_string(wanted_) + ".";

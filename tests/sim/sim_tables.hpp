@@ -34,6 +34,7 @@ class SimTables {
   size_t add_periodic_release();  // the wanted one with a periodic task
   size_t deploy(size_t release);  // on every member; returns the release before it
   std::string undeployed();
+  void accept_without_frozen_nodes();
   std::string unfinished();  // empty: all tasks have run, and all workers have started
   bool has_paused_timers() { return oracle_.has_paused_timers(); }
   void end_workload();  // the phases that follow expect no watches or duplicates
@@ -103,6 +104,7 @@ class SimTables {
   Packaging packaging_ = Packaging::one_file;
   std::vector<ChainVersion> releases_;
   bool is_healed_ = false;
+  Mono next_accept_at_{};
   size_t wanted_ = 0;    // the release that is being rolled out
   int64_t told_ms_ = 0;  // the highest now_ms of a command or linearizable query that has ended
 };

@@ -133,6 +133,7 @@ std::vector<tables::MemberView> Deployer::survey() {
          .is_voter = member.role == raft::MemberRole::voter,
          .is_down = is_unreachable || node_.now - known.expected_since > kCodeReportPatienceNs ||
                     (known.report && known.report->unserved == tables::CodeReport::kMustNotLead),
+         .is_drained = known.report && known.report->unserved_as_last_resort,
          .incarnation = known.incarnation,
          .report = is_current ? known.report : std::nullopt});
   }

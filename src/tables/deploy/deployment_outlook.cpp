@@ -45,7 +45,7 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
   if (!pending.empty())
     return *pending.begin() +
            " becomes active when a majority changes to it, all voters have it, "
-           "those without it are down, or you accept it.";
+           "or you accept it.";
   if (!refused.empty())
     return active + " stays active until you remove the cause of the refusal on " +
            *refused.begin() + ".";

@@ -158,7 +158,7 @@ class DeploymentPlanner {
     if (!may_run_commands(applied_, record_, leader().id, digest) && is_unanimous(digest))
       return Activation::majority;
     if (record_.protection != Protection::enforced) return std::nullopt;
-    size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
+    size_t voters = 0, changed = 0, electors = 0, in_favour = 0;
     for (const MemberView& member : view_.members) {
       if (!member.is_voter) continue;
       ++voters;
@@ -166,11 +166,8 @@ class DeploymentPlanner {
       if (!had_active(member)) continue;
       ++electors;
       in_favour += has(member, digest);
-      reachable += !member.is_down;
-      against += !member.is_down && !has(member, digest);
     }
     if (2 * in_favour > electors || 2 * changed > voters) return Activation::majority;
-    if (reachable > 0 && against == 0) return Activation::reachable;
     return std::nullopt;
   }
 
@@ -179,7 +176,10 @@ class DeploymentPlanner {
   }
 
   bool is_active_unreachable() const {
-    return count_voters(is_undecided) + count_voters(runs_active) == 0;
+    return count_voters([](MemberView member) {
+             if (member.is_drained) member.is_down = false;
+             return is_undecided(member) || runs_active(member);
+           }) == 0;
   }
 
   // Whether the active code could serve during an index build that this member starts as leader.

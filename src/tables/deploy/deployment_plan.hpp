@@ -15,7 +15,8 @@ namespace raftcs::tables {
 struct MemberView {  // of a member that holds tables
   NodeId id{};
   bool is_voter = true;
-  bool is_down = false;  // or it must not lead, so that its code is of no use for commands
+  bool is_down = false;     // or it must not lead, so that its code is of no use for commands
+  bool is_drained = false;  // it counts as down, but leads if no other voter has the active code
   std::string incarnation{};
   std::optional<CodeReport> report{};  // only a recent one, about the applied revision
   bool operator==(const MemberView&) const = default;

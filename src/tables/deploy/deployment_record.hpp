@@ -49,6 +49,7 @@ struct DeploymentRecord {
   bool has_changed_to(NodeId member, const std::string& digest) const;
 };
 
+// The numbers are stored. Only histories from before release 0.11 have `reachable`.
 enum class Activation : uint8_t { adopted, majority, reachable, accepted, leader, reloaded };
 const char* text_of(Activation cause);
 

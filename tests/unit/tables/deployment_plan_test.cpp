@@ -58,6 +58,7 @@ class DeploymentPlan : public testing::Test {
 
   tables::MemberView member(size_t i, char file, const tables::DeploymentRecord& now) {
     tables::MemberView view{.id = NodeId(i + 1), .is_down = file == '-', .incarnation = disks[i]};
+    if (drained == i) view.is_down = view.is_drained = true;
     if (file == '-' || file == '?') return view;
     const std::string digest(1, file);
     if (digest == now.active && keeps_copies) copies[i] = digest;
@@ -83,6 +84,7 @@ class DeploymentPlan : public testing::Test {
   std::string cluster = "first";
   bool keeps_copies = true, awaits_any_index = false;
   uint32_t level = rsm::kLevelMax;
+  std::optional<size_t> drained;
   std::map<size_t, std::string> disks, copies;
   tables::DeploymentPlan plan;
 };
@@ -95,6 +97,24 @@ TEST_F(DeploymentPlan, NeedsAMajorityAndNeverReturnsToAForgottenMember) {
   EXPECT_EQ(settle("--A", 2), "B");
   EXPECT_EQ(settle("ABA"), "B");
   EXPECT_EQ(settle("AAA"), "A");
+}
+
+TEST_F(DeploymentPlan, ACanaryWaitsWhileTheOtherVotersAreDownOrDrained) {
+  for (const char* files : {"AAA", "BAA", "B--"}) EXPECT_EQ(settle(files), "A") << files;
+  drained = 1;
+  EXPECT_EQ(settle("BA-"), "A");
+  copies.erase(0);  // after a restart, the member runs its canary
+  for (const char* files : {"BA-", "B?-"}) EXPECT_EQ(settle(files), "A") << files;
+  drained.reset();
+  EXPECT_EQ(settle("B--"), "B");
+  EXPECT_EQ(tables::read_history(rows->tree()).back().cause, tables::Activation::leader);
+}
+
+TEST_F(DeploymentPlan, AMinoritysHotfixWaitsUntilItIsAccepted) {
+  for (const char* files : {"AA", "BA", "B-"}) EXPECT_EQ(settle(files), "A") << files;
+  EXPECT_EQ(settle("B-", 0, "B"), "B");
+  EXPECT_STREQ(text_of(static_cast<tables::Activation>(2)), "reachable");
+  EXPECT_STREQ(text_of(static_cast<tables::Activation>(3)), "accepted");
 }
 
 TEST_F(DeploymentPlan, AnOutvotedLeaderNamesThoseThatCanActivate) {
@@ -168,7 +188,9 @@ TEST_F(DeploymentPlan, AMemberThatRunsItsCopyOfTheActiveCodeHasHadIt) {
   settle("A???");
   settle("AX??");
   copies[1] = "A";  // it had the file between two reports
-  EXPECT_EQ(settle("-BBB", 1), "B");
+  EXPECT_EQ(settle("-BBB", 1), "A");
+  EXPECT_TRUE(record().members.at(NodeId(2)).had_active);
+  EXPECT_EQ(settle("BB??", 1), "B");
 }
 
 TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {
@@ -277,19 +299,25 @@ TEST_F(DeploymentPlan, ASupersededLeaderGivesWayToOtherCode) {
 }
 
 TEST_F(DeploymentPlan, AMemberThatSkipsVersionsDoesNotEndTheProtection) {
-  for (const char* files : {"AA", "B-", "C-", "CD"}) settle(files);
+  settle("AA");
+  for (const std::string fix : {"B", "C"}) settle(fix + "-", 0, fix);
+  settle("CD");
   EXPECT_EQ(record().protection, tables::Protection::enforced);
 }
 
 TEST_F(DeploymentPlan, AFixOnTheOnlyReachableMemberSupersedesTheCodeThatItMissed) {
-  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BA");
   EXPECT_EQ(settle("-C", 1), "C");
   EXPECT_EQ(settle("BC", 1), "C");
   EXPECT_EQ(settle("B-"), "C");
 }
 
 TEST_F(DeploymentPlan, SuchAFixMayArriveWithARestart) {
-  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BA");
   for (const char* files : {"?C", "-C", "BC"}) settle(files, 1);
   EXPECT_EQ(settle("B-"), "C");
 }
@@ -302,7 +330,9 @@ TEST_F(DeploymentPlan, OnlyTheDeploymentThatEndsTheProtectionWarns) {
 }
 
 TEST_F(DeploymentPlan, RestartsWithDifferentFilesKeepTheProtection) {
-  for (const char* files : {"AA", "B-", "BC"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BC");
   EXPECT_EQ(settle("-C", 1), "C");
   EXPECT_EQ(settle("BC"), "C");
   EXPECT_EQ(record().protection, tables::Protection::enforced);
@@ -320,7 +350,9 @@ TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
 }
 
 TEST_F(DeploymentPlan, AFileThatArrivedWhileItsMemberWasDownUndoesNoHotfix) {
-  for (const char* files : {"AA", "B-", "C-", "CB"}) settle(files);
+  settle("AA");
+  for (const std::string fix : {"B", "C"}) settle(fix + "-", 0, fix);
+  settle("CB");
   EXPECT_EQ(settle("-B", 1), "C");
 }
 

@@ -373,7 +373,11 @@ class Members(Case):
             self.assert_runs(cluster, app(1))
             cluster.servers[2].stop()
             cluster.install(1, 'app.run', app(2))
-            cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
+            cluster.await_states('pending', 'unreachable')
+            self.assertEqual(cluster.call('version'), 1)
+            self.assertIn('or you accept it', cluster.listing()['next'])
+            cluster.must('deployment', 'accept', 'app', digest(app(2)))
+            self.assertEqual(cluster.call('version'), 2)
             cluster.servers[2].start()
             cluster.await_states('active', 'superseded')
             cluster.wait('two copies', lambda: 'lost now: only member 1'

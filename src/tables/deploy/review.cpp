@@ -53,6 +53,10 @@ std::string recorded_text(const Type& type, bool has_digests) {
   return text_of(shortened);
 }
 
+std::string period_suffix(int64_t period_ms) {
+  return " every " + std::to_string(period_ms) + " ms";
+}
+
 struct CodeInterface {
   std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
   // The names of values that travel by position. Those of removed methods and arguments stay,
@@ -161,8 +165,7 @@ struct CodeInterface {
           .append(": ")
           .append(recorded_text(argument.type, has_digests));
     signatures[label] = "(" + types + ") -> " + recorded_text(method.result, has_digests);
-    if (method.period_ms != 0)
-      signatures[label] += " every " + std::to_string(method.period_ms) + " ms";
+    if (method.period_ms != 0) signatures[label] += period_suffix(method.period_ms);
     positions.try_emplace(label);
     arguments[label] = method.arguments;
     for (const Field& argument : method.arguments) {
@@ -328,6 +331,30 @@ void check_meanings(const Definition& active, const Definition& code, Review* re
         (is_task ? ", so this code cannot run its stored calls. Keep the type, or add a task"
                  : ", so running clients would mean other values. Keep the type, or add a method") +
         " of another name");
+  }
+}
+
+// A new periodic task runs at once. A task that earlier code has declared returns in a rollback,
+// and continues its own schedule.
+void check_periodic_tasks(const CodeInterface& before, const Definition& code, Review* review) {
+  constexpr std::string_view kTask = "task ";
+  constexpr int64_t kHeldPeriodMinMs = 86'400'000;
+  for (const Method& added : code.methods) {
+    if (added.period_ms < kHeldPeriodMinMs ||
+        before.positions.contains(std::string(kTask) + added.name))
+      continue;
+    for (const auto& [label, signature] : before.signatures) {
+      if (!label.starts_with(kTask) || !signature.ends_with(period_suffix(added.period_ms)))
+        continue;
+      const std::string name = label.substr(kTask.size());
+      if (const Method* kept = code.find(Method::Kind::task, name);
+          kept != nullptr && kept->period_ms != 0)
+        continue;
+      review->row_hazards.push_back("task " + added.name +
+                                    ": it is new and runs at once, while the task '" + name +
+                                    "' of the same period ends. If this is a rename, keep "
+                                    "declaring the task under its old name");
+    }
   }
 }
 
@@ -519,6 +546,7 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   if (const auto stored = read_schema(schema))
     ReplacementCheck(&review).compare("table '", *stored, active.tables, code.tables);
   check_meanings(active, code, &review);
+  check_periodic_tasks(before, code, &review);
   for (const Table& table : code.tables) follow_renames(table, &before, &review);
   compare_signatures(before, after, &review);
   check_defaults(before, after, &review);

@@ -29,7 +29,7 @@ struct Review {
 
   std::vector<std::string> changes{};       // of tables, fields and methods
   std::vector<std::string> warnings{};      // including those that the code has declared
-  std::vector<std::string> row_hazards{};   // the code would misread stored rows
+  std::vector<std::string> row_hazards{};   // the code would misread stored rows or schedules
   std::vector<std::string> call_hazards{};  // it would misread calls, or clients its results
   std::string interface{};                  // encoded, for the review of the next deployment
   std::string layout{};                     // a hash of the spaces and slots that the code uses

@@ -224,6 +224,23 @@ TEST(Review, ReadsADigestAsLevel13StoresIt) {
   EXPECT_EQ(review_with('b').warnings.size(), 1u);
 }
 
+TEST(Review, AReplacedPeriodicTaskOfADayOrMoreIsAHazard) {
+  const std::string bill = "task bill() every 86400000", charge = "task charge() every 86400000";
+  for (const std::string& next : {charge, "task bill()\n" + charge}) {
+    const Lines hazards = review_of_last({bill, next}).row_hazards;
+    ASSERT_EQ(hazards.size(), 1u) << next;
+    EXPECT_TRUE(hazards[0].starts_with("task charge: it is new and runs at once")) << hazards[0];
+  }
+  for (const Lines& versions :
+       std::vector<Lines>{{bill, charge, bill},
+                          {bill, "task bill()\n" + charge, bill},
+                          {bill, bill + "\n" + charge},
+                          {bill, "command f()", charge},
+                          {bill, "task charge() every 186400000"},
+                          {"task bill() every 86399999", "task charge() every 86399999"}})
+    EXPECT_EQ(review_of_last(versions).hazards(), Lines()) << versions.back();
+}
+
 TEST(Review, ListsEachChange) {
   EXPECT_EQ(review_of_last({"table t: str -> {a: int, b: int}",
                             "table u was t: str -> {c was a: int, b: int}"})

@@ -148,8 +148,8 @@ def _narrowed(kind: TableValue, name: str) -> TableValue:
     basic = "int" if name in _INTEGERS else "float" if name == "float32" else name.split("[")[0]
     if kind.text != basic:
         raise TypeError(f"the format '{name}' is unknown, or does not apply to {kind.text}")
-    if name != "uint64":
-        return kind._replace(text=name, declaration=name)
+    if name != "uint64":  # the members of a Flag stay
+        return kind._replace(text=name, declaration=name + kind.declaration[len(kind.text):])
 
     def convert(value: Any) -> Any:
         if not isinstance(value, int) or type(value) is bool or not 0 <= value < 1 << 64:
@@ -157,6 +157,21 @@ def _narrowed(kind: TableValue, name: str) -> TableValue:
         return value
 
     return _scalar(name, convert, convert)
+
+
+def _with_members(kind: TableValue, members: Sequence[Any]) -> TableValue:
+    """The names let the library notice a member whose number changes."""
+    named = ", ".join(f"{_literal(each.name)}: {int(each.value)}" for each in members
+                      if isinstance(each, enum.Enum) and each.name
+                      and -1 << 63 <= each.value < 1 << 63)
+    return kind._replace(declaration=f"{kind.declaration}<{named}>") if named else kind
+
+
+def _flags(cls: Any) -> TableValue:
+    """A combination such as ALL is not named, because a new flag rightly changes its number."""
+    kind = _converted("int", Conversion(cls, int, cls, lambda value: expect(value, cls).value))
+    return _with_members(kind, [each for each in cls if isinstance(each.value, int)
+                                and bin(each.value).count("1") == 1])
 
 
 def _enumeration(members: Sequence[Any], takes_values: bool = False) -> TableValue:
@@ -176,8 +191,9 @@ def _enumeration(members: Sequence[Any], takes_values: bool = False) -> TableVal
             raise ValueError(f"expected one of {list(table)}, not {value!r}")
         return table[value]
 
-    return _scalar(text, lambda value: look_up(by_choice, basic.read(value)),
+    kind = _scalar(text, lambda value: look_up(by_choice, basic.read(value)),
                    lambda value: look_up(choices, value))
+    return _with_members(kind, members) if basic is SCALARS[int] else kind
 
 
 def _sequence(item: TableValue, make: Convert) -> TableValue:
@@ -315,7 +331,7 @@ def _class(cls: type, role: Role, takes_enum_values: bool) -> Optional[TableValu
         kind = _BASIC[cls]
         return _scalar(kind.text, kind.read, kind.write)._replace(is_basic=True)
     if issubclass(cls, enum.Flag):
-        return _converted("int", Conversion(cls, int, cls, lambda value: expect(value, cls).value))
+        return _flags(cls)
     if issubclass(cls, enum.Enum):
         return _enumeration(list(cls), takes_enum_values)
     if cls is bytearray:
@@ -621,8 +637,10 @@ def table_key(annotation: Any) -> TableValue:
     if kind.write_key is None:
         raise TypeError(f"{annotation!r} cannot be a table's key: use str, bytes, int, a time, a "
                         "UUID, a Decimal, an enumeration or a tuple of those")
-    text = declaration = _tuple(kind.parts).text if kind.parts else kind.text
+    stored = _tuple(kind.parts) if kind.parts else kind
+    text, declaration = stored.text, stored.declaration
     if kind.record is not None:  # the names let the library notice a changed order
-        named = (f"{each.name}: {part.text}" for each, part in zip(kind.record.fields, kind.parts))
+        named = (f"{each.name}: {part.declaration}"
+                 for each, part in zip(kind.record.fields, kind.parts))
         declaration = f"({', '.join(named)})"
     return kind._replace(text=text, declaration=declaration, write=kind.write_key)

@@ -52,6 +52,8 @@ class DeclaredFacts {
     for (const std::string& name : type.element_names) fact.append(" ").append(name);
     facts_.insert(std::move(fact));
     for (const std::string& choice : type.choices) facts_.insert((place + " = ") += choice);
+    for (const auto& [name, number] : type.members)
+      facts_.insert((place + " < " + std::to_string(number) + " ") += name);
     for (size_t i = 0; i < type.parts.size(); ++i)
       add(place + "." + std::to_string(i), type.parts[i]);
     add(place, type.fields);

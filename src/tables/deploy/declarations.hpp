@@ -13,8 +13,8 @@ struct Definition;
 constexpr std::string_view kDeclarationsPrefix = "decl-";
 constexpr size_t kDeclarationsIdBytes = kDeclarationsPrefix.size() + 16;
 
-// It covers the names, former names, positions and types in tables, indexes and methods, and is the
-// same in every process and cluster. Requires: the code is not bound.
+// It covers the names, former names, positions, types and members in tables, indexes and methods,
+// and is the same in every process and cluster. Requires: the code is not bound.
 std::string declarations_id(const Definition& code);
 bool is_declarations_id(std::string_view text);
 

@@ -64,6 +64,8 @@ struct CodeInterface {
   std::map<std::string, std::vector<std::string>> positions;
   // A method, and the path of an argument or of a field in one, whose default is not nil.
   std::set<std::pair<std::string, std::string>> defaults;
+  // By place. Those that later code lacks stay, because rows and clients may still have them.
+  std::map<std::string, MemberNumbers> members;
 
   // These are not stored.
   std::map<std::string, std::vector<Field>> arguments;   // for their former names
@@ -92,6 +94,13 @@ struct CodeInterface {
     }
     for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left)
       all.defaults.insert({in.text(), in.text()});
+    for (uint64_t left = in.at_end() ? 0 : in.varint(); left > 0 && !in.failed(); --left) {
+      MemberNumbers& numbers = all.members[in.text()];
+      for (uint64_t count = in.varint(); count > 0 && !in.failed(); --count) {
+        int64_t& number = numbers[in.text()];
+        number = static_cast<int64_t>(in.varint());
+      }
+    }
     return all;
   }
 
@@ -112,6 +121,15 @@ struct CodeInterface {
     for (const auto& [label, path] : defaults) {
       out.text(label);
       out.text(path);
+    }
+    if (!members.empty()) out.varint(members.size());
+    for (const auto& [place, numbers] : members) {
+      out.text(place);
+      out.varint(numbers.size());
+      for (const auto& [name, number] : numbers) {
+        out.text(name);
+        out.varint(static_cast<uint64_t>(number));
+      }
     }
     return out.take_bytes().str();
   }
@@ -446,6 +464,84 @@ class ReplacementCheck {
   Review* review_;
 };
 
+// Finds members of enumerations and flags whose numbers change.
+class MemberCheck {
+ public:
+  using ByPlace = std::map<std::string, MemberNumbers>;
+
+  // Adds the members of the code to `known`.
+  MemberCheck(ByPlace* known, Review* review) : known_(*known), review_(*review) {}
+
+  // Returns the members that the code declares. Requires: it is bound.
+  ByPlace compare(const Definition& code) && {
+    for (const Table& table : code.tables) {
+      const std::string id = "table " + std::to_string(static_cast<unsigned>(table.space));
+      visit(table.key, {Storage::rows, id + " key", "the key of table '" + table.name + "'"});
+      visit(table.row, {Storage::rows, id, "table '" + table.name + "'"});
+    }
+    for (const Method& method : code.methods) {
+      const std::string label =
+          kMethodLabels.at(static_cast<size_t>(method.kind)) + (" " + method.name);
+      for (size_t i = 0; i < method.arguments.size(); ++i) {
+        const std::string id = label + std::string(kOfArgument) + std::to_string(i + 1);
+        visit(method.arguments[i].type, {Storage::calls, id, id});
+      }
+      visit(method.result, {Storage::calls, label + ", result", label + ", result"});
+    }
+    return std::move(declared_);
+  }
+
+ private:
+  enum class Storage : uint8_t { rows, calls };
+  struct Place {
+    Storage storage;
+    std::string id;    // in a table, it consists of slots, because fields can be renamed
+    std::string text;  // for messages
+  };
+
+  void visit(const Type& declared, const Place& place) {
+    const Type& type = present_type(declared);
+    if (!type.members.empty()) compare_numbers(type.members, place);
+    for (size_t i = 0; i < type.parts.size(); ++i)
+      visit(type.parts[i], {place.storage, place.id + "." + std::to_string(i), place.text});
+    for (const Field& field : type.fields) {
+      const std::string& first_name =
+          field.other_names.empty() ? field.name : field.other_names.back();
+      const std::string step =
+          place.storage == Storage::rows ? std::to_string(field.slot) : first_name;
+      visit(field.type,
+            {place.storage, place.id + "." + step, place.text + ", field '" + field.name + "'"});
+    }
+  }
+
+  void compare_numbers(const MemberNumbers& now, const Place& place) {
+    MemberNumbers& known = known_[place.id];
+    const auto moved = std::ranges::find_if(now, [&known](const auto& member) {
+      const auto old = known.find(member.first);
+      return old != known.end() && old->second != member.second;
+    });
+    const bool is_stored = place.storage == Storage::rows;
+    if (moved != now.end())
+      (is_stored ? review_.row_hazards : review_.call_hazards)
+          .push_back(
+              place.text + ": the member '" + moved->first + "' changes its number from " +
+              std::to_string(known.at(moved->first)) + " to " + std::to_string(moved->second) +
+              ", so " + (is_stored ? "stored values" : "the values of older callers") +
+              " would mean other members. Keep the numbers, and give a new member an unused one");
+    // A member whose number has another name now was renamed.
+    std::set<int64_t> numbers;
+    for (const auto& [name, number] : now) numbers.insert(number);
+    std::erase_if(known,
+                  [&numbers](const auto& member) { return numbers.contains(member.second); });
+    for (const auto& [name, number] : now) known[name] = number;
+    declared_[place.id] = now;
+  }
+
+  ByPlace& known_;
+  Review& review_;
+  ByPlace declared_;
+};
+
 void append_slots(const Type& type, std::string* layout) {
   for (const Type& part : type.parts) append_slots(part, layout);
   for (const Field& field : type.fields) {
@@ -521,6 +617,9 @@ std::string record_interface(const Definition& code, CodeInterface merged, CodeI
   std::erase_if(after.signatures, [level](const auto& each) {
     return level < kLevelTypeDigests || !each.first.starts_with("table ");
   });
+  std::erase_if(after.members, [](const auto& each) { return !each.first.starts_with("table "); });
+  if (fits(after)) return bytes;
+  after.members.clear();
   if (fits(after)) return bytes;
   after.signatures.clear();
   return fits(after) ? bytes : std::string();
@@ -559,6 +658,9 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
       note_move(place, before, &review);
     keep_positions(names, &merged.positions[place]);
   }
+  merged.members = std::move(before.members);
+  if (level >= kLevelMemberNumbers)
+    after.members = MemberCheck(&merged.members, &review).compare(code);
   review.interface = record_interface(code, std::move(merged), std::move(after), level, &review);
   return review;
 }

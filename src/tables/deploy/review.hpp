@@ -15,6 +15,7 @@ namespace raftcs::tables {
 
 // An interface that is too large has digests for its long types, instead of no signatures.
 constexpr uint32_t kLevelTypeDigests = 13;
+constexpr uint32_t kLevelMemberNumbers = 13;  // an interface has the Type::members of the code
 
 constexpr const char* kUnprotectedWarning =
     "this deployment makes the service unprotected: members keep no copy of its code, and a "

@@ -132,6 +132,22 @@ bool holds_set_default(const Type& type) {
          std::ranges::any_of(type.fields, holds_set_default, &Field::type);
 }
 
+// Adapting a call needs no names of members, and a service of release 0.10 cannot parse them.
+std::string without_members(std::string_view declaration) {
+  if (!declaration.contains('<')) return std::string(declaration);
+  std::string text;
+  bool is_in_string = false, is_in_members = false;
+  while (!declaration.empty()) {
+    const std::string_view next = declaration.substr(0, declaration[0] == '\\' ? 2 : 1);
+    declaration.remove_prefix(next.size());
+    if (next == "\"") is_in_string = !is_in_string;
+    if (next == "<" && !is_in_string) is_in_members = true;
+    if (!is_in_members) text += next;
+    if (next == ">" && !is_in_string) is_in_members = false;
+  }
+  return text;
+}
+
 }  // namespace
 
 Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
@@ -208,7 +224,11 @@ std::string with_declaration(std::string_view call, std::string_view declaration
   if (!has_names) count += wire::kArgumentNamesElements;
   std::string payload;
   Out out(&payload);
-  out.array(count).raw(method).raw(wire::kArgumentNamesMark).map(1).text(declaration);
+  out.array(count)
+      .raw(method)
+      .raw(wire::kArgumentNamesMark)
+      .map(1)
+      .text(without_members(declaration));
   out.raw(has_names ? "" : kNil).raw(in.rest());
   return payload;
 }

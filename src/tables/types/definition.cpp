@@ -268,6 +268,7 @@ class LineParser {
     if (!known) return fail("there is no type '" + name + "'" + advice_on_type(name)), Type();
     Type made = std::move(*known);
     if (made.format == Type::Format::enumeration) choices(&made);
+    if (made.kind == Type::Kind::integer && take("<")) made.members = members();
     if (made.kind == Type::Kind::bytes && take("[")) {
       const int64_t size = integer("the number of bytes");
       if (size < 0) fail("the number of bytes is negative");
@@ -304,6 +305,21 @@ class LineParser {
       if (!seen.insert(of->choices.back()).second) fail("an enum value occurs twice");
     } while (take(","));
     expect("]");
+  }
+
+  // A name that stands for several numbers, such as "unknown", identifies no member.
+  MemberNumbers members() {
+    MemberNumbers all;
+    std::set<std::string> repeated;
+    do {
+      expect("\"");
+      const std::string name = string();
+      expect(":");
+      if (!all.emplace(name, integer("the number of a member")).second) repeated.insert(name);
+    } while (take(","));
+    expect(">");
+    for (const std::string& name : repeated) all.erase(name);
+    return all;
   }
 
   std::vector<Field> fields(std::string_view end, int depth) {

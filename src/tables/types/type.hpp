@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,8 @@
 namespace raftcs::tables {
 
 struct Field;
+
+using MemberNumbers = std::map<std::string, int64_t>;  // of an enumeration or of flags, by name
 
 struct Type {
   enum class Kind : uint8_t {
@@ -54,6 +57,7 @@ struct Type {
   std::vector<Type> parts;           // a list's item; a map's key and value; a tuple's elements
   std::vector<Field> fields;         // of a record
   std::vector<std::string> element_names;  // of a tuple, if the code gives any (element_names.hpp)
+  MemberNumbers members;  // of an integer, if the code names any; only deployments compare them
 
   // Set by bind() in schema.hpp.
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tables/schema/schema.hpp"
+#include "tables/types/arguments.hpp"
 
 namespace raftcs::test::TEST_FILE {
 
@@ -16,7 +17,8 @@ tables::Review review_of_last(const Lines& versions) {
     const tables::Definition code = tables::parse_definition(text + "\n").value();
     review = tables::review_deployment(schema, review.interface, code);
     // Otherwise the leader would record the same code again and again.
-    EXPECT_EQ(tables::review_deployment({}, review.interface, code).interface, review.interface);
+    EXPECT_EQ(tables::review_deployment(schema, review.interface, code).interface,
+              review.interface);
     tables::Definition bound = code;
     schema = tables::bind(schema, &bound).value();
     // Otherwise a restart or an upgrade would hold the active code.
@@ -239,6 +241,57 @@ TEST(Review, AReplacedPeriodicTaskOfADayOrMoreIsAHazard) {
                           {bill, "task charge() every 186400000"},
                           {"task bill() every 86399999", "task charge() every 86399999"}})
     EXPECT_EQ(review_of_last(versions).hazards(), Lines()) << versions.back();
+}
+
+const std::string kRoles = R"(enum[1, 2]<"EDITOR": 1, "ADMIN": 2>)";
+const std::string kInsertedRole = R"(enum[1, 2, 3]<"VIEWER": 1, "EDITOR": 2, "ADMIN": 3>)";
+
+TEST(Review, AMemberWhoseNumberChangesIsAHazard) {
+  const std::string table = "table t: int -> ";
+  for (const Lines& versions : std::vector<Lines>{
+           {table + kRoles, table + kInsertedRole},
+           {table + kInsertedRole, table + kRoles},
+           {table + R"(int<"READ": 1>)", table + R"(int<"LIST": 1, "READ": 2>)"},
+           {"table t: (str, " + kRoles + ") -> int",
+            "table t: (str, " + kInsertedRole + ") -> int"},
+           {table + "{a: " + kRoles + "}",
+            "table u was t: int -> {c: int = 0, b was a: optional[" + kInsertedRole + "]}"},
+           {table + kRoles, table + "enum[1, 2]", table + kInsertedRole},
+           {table + kRoles, "command f()", table + kInsertedRole}})
+    EXPECT_EQ(review_of_last(versions).row_hazards.size(), 1u) << versions.back();
+  EXPECT_EQ(review_of_last({"task f(r: list[{a: " + kRoles + "}])",
+                            "task f(r: list[{a: " + kInsertedRole + "}])"})
+                .call_hazards,
+            Lines{"task f, argument 1, field 'a': the member 'ADMIN' changes its number from 2 to "
+                  "3, so the values of older callers would mean other members. Keep the numbers, "
+                  "and give a new member an unused one"});
+}
+
+TEST(Review, RenamedAddedAndUnnamedMembersPass) {
+  const std::string table = "table t: int -> ";
+  for (const Lines& versions : std::vector<Lines>{
+           {table + kRoles, table + R"(enum[1, 2, 3]<"WRITER": 1, "ADMIN": 2, "GUEST": 3>)"},
+           {table + kRoles, table + R"(enum[1, 2]<"WRITER": 1, "ADMIN": 2>)", table + kRoles},
+           {table + "enum[1, 2]", table + kInsertedRole},
+           {table + R"(int<"?": 1, "?": 2>)", table + R"(int<"A": 1, "?": 2>)"}})
+    EXPECT_EQ(review_of_last(versions).hazards(), Lines()) << versions.back();
+}
+
+TEST(Review, MembersAreStoredFromLevel13) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample = "\x01\x07table t\x0aint -> int\0\0\x01\x08table 16\x01\x01W\x02"sv;
+  const auto code = tables::parse_definition(R"(table t: int -> int<"W": 2>)").value();
+  EXPECT_EQ(tables::review_deployment({}, {}, code).interface, kSample);
+  EXPECT_EQ(tables::review_deployment({}, {}, code, 12).interface,
+            kSample.substr(0, kSample.find("\x01\x08")));
+  const auto moved = tables::parse_definition(R"(table t: int -> int<"W": 4>)").value();
+  EXPECT_EQ(tables::review_deployment({}, kSample, moved).row_hazards.size(), 1u);
+}
+
+TEST(Review, ACallCarriesItsDeclarationWithoutMembers) {
+  const std::string call = "\x91\xa1q";
+  EXPECT_EQ(tables::with_declaration(call, R"(query q(a: int<"\">": 1> = 1 @"a < b") -> nil)"),
+            tables::with_declaration(call, R"(query q(a: int = 1 @"a < b") -> nil)"));
 }
 
 TEST(Review, ListsEachChange) {

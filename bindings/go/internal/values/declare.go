@@ -65,6 +65,8 @@ func (open declarer) declare(format string, t reflect.Type) string {
 }
 
 // declareScalar makes an enumeration of a type that has the method `EnumValues() []T`.
+// The method String names the members of an integer type, so that the library notices
+// a changed number.
 func declareScalar(t reflect.Type) string {
 	method := reflect.New(t).MethodByName("EnumValues")
 	if !method.IsValid() {
@@ -73,7 +75,7 @@ func declareScalar(t reflect.Type) string {
 	if method.Type() != reflect.FuncOf(nil, []reflect.Type{reflect.SliceOf(t)}, false) || !isKey(t) {
 		panic(fmt.Sprintf("raftcs: %v must be a string or an integer with EnumValues() []%[1]v", t))
 	}
-	var choices []string
+	var choices, members []string
 	for all, i := method.Call(nil)[0], 0; i < all.Len(); i++ {
 		switch each := all.Index(i); {
 		case each.CanInt():
@@ -82,9 +84,18 @@ func declareScalar(t reflect.Type) string {
 			choices = append(choices, fmt.Sprint(each.Uint()))
 		default:
 			choices = append(choices, `"`+literalEscapes.Replace(each.String())+`"`)
+			continue
+		}
+		if named, ok := all.Index(i).Addr().Interface().(fmt.Stringer); ok {
+			name := strings.ReplaceAll(strings.ToValidUTF8(named.String(), "?"), "\x00", "?")
+			members = append(members, `"`+literalEscapes.Replace(name)+`": `+choices[i])
 		}
 	}
-	return "enum[" + strings.Join(choices, ", ") + "]"
+	text := "enum[" + strings.Join(choices, ", ") + "]"
+	if len(members) > 0 {
+		text += "<" + strings.Join(members, ", ") + ">"
+	}
+	return text
 }
 
 func (open declarer) fields(t reflect.Type, isRecord bool) string {

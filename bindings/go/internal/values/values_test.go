@@ -141,3 +141,15 @@ func TestUnsupportedStateIsRefusedAtTheStart(t *testing.T) {
 		}()
 	}
 }
+
+type namedRole int
+
+func (namedRole) EnumValues() []namedRole { return []namedRole{0, 1} }
+func (r namedRole) String() string        { return []string{"editor", `"admin"`}[r] }
+
+func TestAnEnumerationDeclaresTheNamesOfItsMembers(t *testing.T) {
+	const wanted = `enum[0, 1]<"editor": 0, "\"admin\"": 1>`
+	if declared := declareScalar(reflect.TypeOf(namedRole(0))); declared != wanted {
+		t.Errorf("the declaration is %s, not %s", declared, wanted)
+	}
+}

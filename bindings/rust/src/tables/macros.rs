@@ -118,7 +118,9 @@ macro_rules! data {
         $(#[$meta])* $vis enum $name { $($(#[$variant_meta])* $variant = $number),+ }
 
         $crate::data! { @impl [] $name,
-            |_| format!("enum{:?}", [$($name::$variant as i64),+]),
+            |_| format!("enum{:?}<{}>", [$($name::$variant as i64),+], [$(
+                format!("\"{}\": {}", stringify!($variant), $name::$variant as i64)
+            ),+].join(", ")),
             |this, out| $crate::service::Data::write(&match this {
                 $($name::$variant => $name::$variant as i64),+
             }, out),

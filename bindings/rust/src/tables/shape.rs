@@ -118,9 +118,13 @@ impl<'a> Parser<'a> {
         }
         if name == "enum" || name == "bytes" {
             self.skip_to(&[']'])?;
-            return self
-                .take("]")
-                .then(|| Shape::Scalar(start[..start.len() - self.0.len()].into()));
+            self.take("]");
+            let scalar = Shape::Scalar(start[..start.len() - self.0.len()].into());
+            if self.take("<") {
+                self.skip_to(&['>'])?;
+                self.take(">");
+            }
+            return Some(scalar);
         }
         let content = self.list("]", Self::shape)?.pop()?;
         Some(match name {

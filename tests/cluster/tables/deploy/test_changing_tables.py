@@ -1,4 +1,5 @@
 """Table options in Python, and `raftcs table drop` in a cluster."""
+import enum
 import hashlib
 import json
 import unittest
@@ -56,6 +57,18 @@ class ChangingTables(unittest.TestCase):
         with self.assertWarnsRegex(RuntimeWarning, 'the enum lacks "sold"'):
             harness.deploy(New)
         self.assertEqual(harness.service(New).drain(), ({2: 'open'}, 0))
+
+    def test_an_inserted_member_of_an_enumeration_or_of_flags_is_held(self) -> None:
+        def service(base: Any, members: str, is_key: bool) -> Any:
+            role = base('Role', members)
+            table = raftcs.Table(role, int) if is_key else raftcs.Table(int, role)
+            return raftcs.service('org.test.roles')(type('Roles', (), {'roles': table}))
+
+        for base, is_key in (enum.IntEnum, False), (enum.Flag, False), (enum.IntEnum, True):
+            harness = raftcs.Harness(service(base, 'EDITOR ADMIN', is_key))
+            with self.subTest(base=base, is_key=is_key):
+                with self.assertWarnsRegex(RuntimeWarning, "holds.*'ADMIN' changes its number"):
+                    harness.deploy(service(base, 'VIEWER EDITOR ADMIN', is_key))
 
     def test_an_undeclared_rename_is_held_and_can_be_repaired(self) -> None:
         with TableCluster(1) as cluster:

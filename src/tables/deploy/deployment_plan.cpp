@@ -41,6 +41,7 @@ class DeploymentPlanner {
       if (record_.protection != Protection::unidentified)
         record_.protection = are_own_builds() ? Protection::own_builds : Protection::enforced;
       if (record_.protection == Protection::enforced) supersede_abandoned();
+      follow_shared_file();
     } else if (view_.running != nullptr) {
       adopt();
     }
@@ -100,6 +101,7 @@ class DeploymentPlanner {
       if (file_of(member) != nullptr && file_of(member)->incarnation != member.incarnation)
         record_.members.erase(member.id);
       if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
+      note_sharing(member);
       if (!member.report->has_loaded()) continue;
       const std::string& digest = member.report->digest;
       // Its file may have changed before its first report. It then still runs the active code.
@@ -116,6 +118,68 @@ class DeploymentPlanner {
       return file_of(member) != nullptr && file_of(member)->had_active;
     };
     if (count_voters(has_shared) > 1) record_.was_copied = true;
+  }
+
+  // A file that cannot run replaces nothing.
+  void note_sharing(const MemberView& member) {
+    const auto file = record_.members.find(member.id);
+    if (record_.shared.empty() || file == record_.members.end() || is_undecided(member)) return;
+    Sharing& sharing = file->second.sharing;
+    const CodeReport& report = *member.report;
+    if ((has_usable_file(member) ? report.digest : report.running) == record_.shared)
+      sharing = Sharing::has;
+    else if (has_usable_file(member) && sharing == Sharing::has)
+      sharing = Sharing::has_replaced;
+  }
+
+  bool is_majority(size_t count) const {
+    return 2 * count > count_voters([](const MemberView&) { return true; });
+  }
+
+  bool has_replaced_shared(const MemberView& member) const {
+    return file_of(member) != nullptr && file_of(member)->sharing == Sharing::has_replaced;
+  }
+
+  bool is_shared_replaced() const {
+    return is_majority(
+        count_voters([this](const MemberView& member) { return has_replaced_shared(member); }));
+  }
+
+  // Whether this file must take over from the shared one, which the leader still runs.
+  bool replaces_shared(const std::string& digest) const {
+    return record_.shared == record_.active && is_shared_replaced() &&
+           count_voters([&](const MemberView& member) {
+             return has_replaced_shared(member) && has(member, digest);
+           }) > 0;
+  }
+
+  void set_shared(const std::string& digest) {
+    record_.shared = digest;
+    for (auto& [id, file] : record_.members)
+      file.sharing = !digest.empty() && file.digest == digest ? Sharing::has : Sharing::never_had;
+  }
+
+  // The digest of unidentified code omits its modules, but still tells an old file from a new one.
+  void follow_shared_file() {
+    if (record_.protection != Protection::unidentified) return set_shared({});
+    if (is_shared_replaced()) {
+      if (record_.shared == record_.active) return;
+      store::append_write(&writes_, superseded_key(record_.shared), "");
+      for (auto& [id, file] : record_.members)
+        if (file.digest == record_.shared) file.has_changed = false;
+      return set_shared({});
+    }
+    // Embedded code without a build id has only a digest of its declarations.
+    if (view_.level < kLevelSharedFiles || view_.running == nullptr || view_.running->is_embedded)
+      return;
+    for (const MemberView& member : view_.members) {
+      if (!has_usable_file(member)) continue;
+      const std::string& digest = member.report->digest;
+      const size_t holders = holders_of(digest);
+      if (digest != record_.shared && holders > 1 && is_majority(holders) &&
+          !is_superseded(applied_, digest))
+        return set_shared(digest);
+    }
   }
 
   // Declarations may be accepted before any member has them, so they outlast a failover.
@@ -157,6 +221,7 @@ class DeploymentPlanner {
     if (digest == record_.accepted) return Activation::accepted;
     if (!may_run_commands(applied_, record_, leader().id, digest) && is_unanimous(digest))
       return Activation::majority;
+    if (replaces_shared(digest)) return Activation::majority;
     if (record_.protection != Protection::enforced) return std::nullopt;
     size_t voters = 0, changed = 0, electors = 0, in_favour = 0;
     for (const MemberView& member : view_.members) {
@@ -280,6 +345,7 @@ class DeploymentPlanner {
   void adopt() {
     if (record_.number == 0 && !applied_.get(store::kSchemaKey)) record_.may_hold = true;
     record_.cluster = view_.cluster;
+    record_.shared.clear();
     record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
     activate(*view_.running, Activation::adopted, false);
   }

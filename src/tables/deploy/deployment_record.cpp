@@ -65,6 +65,9 @@ DeploymentRecord decode_record(std::string_view bytes) {
     file = {in.text(), in.text(), in.u8() != 0, in.u8() != 0};
   }
   record.was_copied = in.u8() != 0;
+  if (in.failed() || in.at_end()) return record;
+  record.shared = in.text();
+  for (auto& [id, file] : record.members) file.sharing = static_cast<Sharing>(in.u8());
   return record;
 }
 
@@ -90,6 +93,10 @@ void append_record(ByteWriter* writes, const DeploymentRecord& record) {
     out.u8(file.has_changed ? 1 : 0);
   }
   out.u8(record.was_copied ? 1 : 0);
+  if (!record.shared.empty()) {
+    out.text(record.shared);
+    for (const auto& [id, file] : record.members) out.u8(static_cast<uint8_t>(file.sharing));
+  }
   store::append_write(writes, kDeploymentKey, out.take_bytes().view());
 }
 

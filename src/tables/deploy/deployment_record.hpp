@@ -18,6 +18,7 @@ namespace raftcs::tables {
 constexpr std::string_view kDeploymentKey("\0\0deployment", 12);
 constexpr std::string_view kInterfaceKey("\0\0deployment.interface", 22);  // see review.hpp
 constexpr uint64_t kDeploymentsListed = 100;
+constexpr uint32_t kLevelSharedFiles = 13;  // DeploymentRecord::shared
 
 enum class Protection : uint8_t {
   enforced,      // only the active code runs commands
@@ -25,11 +26,15 @@ enum class Protection : uint8_t {
   own_builds     // no two voters have ever shared a file, so each leader runs its own
 };
 
+// A member's relation to the shared file of an unprotected service. The numbers are stored.
+enum class Sharing : uint8_t { never_had, has, has_replaced };
+
 struct MemberFile {
   std::string incarnation{};
   std::string digest{};      // empty once a refused file has replaced a vote
   bool had_active = false;   // the active code has been its file since the activation
   bool has_changed = false;  // its file has changed since code was last superseded
+  Sharing sharing = Sharing::never_had;
   bool operator==(const MemberFile&) const = default;
 };
 
@@ -44,6 +49,8 @@ struct DeploymentRecord {
   std::string accepted{};
   std::map<NodeId, MemberFile> members{};
   bool was_copied = false;  // two voters have had the same active file
+  // Of unidentified code: the last file that a majority of the voters had, until it is superseded.
+  std::string shared{};
   bool operator==(const DeploymentRecord&) const = default;
 
   bool has_changed_to(NodeId member, const std::string& digest) const;

@@ -16,6 +16,7 @@ struct Letter final : tables::Code {
   explicit Letter(char letter) {
     digest = std::string(1, letter);
     is_identified = letter < 'a';
+    is_embedded = letter == 'e' || letter == 'f';
     if (letter == 'I' || letter == 'J')  // each has an index of its own
       definition = tables::parse_definition(kTable + "\ntable by: index t(" + digest + ")").value();
     else if (letter == 'T')
@@ -280,7 +281,46 @@ TEST_F(DeploymentPlan, OwnBuildsRunWhereverTheyLead) {
 TEST_F(DeploymentPlan, UnidentifiedCodeRunsWhereverItLeads) {
   settle("aaa");
   EXPECT_EQ(settle("baa"), "b");
-  EXPECT_EQ(settle("bba", 2), "a");
+  EXPECT_EQ(settle("baa", 2), "a");
+}
+
+TEST_F(DeploymentPlan, AFailoverUndoesNoHotfixOfUnidentifiedCode) {
+  for (const char* files : {"aaa", "baa", "bba"}) settle(files);
+  EXPECT_EQ(settle("-ba", 2), "b");
+  EXPECT_EQ(settle("cba"), "c");
+  EXPECT_EQ(settle("-ba", 2), "c");
+  EXPECT_EQ(settle("-ba", 2, "a"), "a");
+}
+
+TEST_F(DeploymentPlan, ALeaderWhoseSharedFileWasReplacedGivesWay) {
+  settle("aaa");
+  EXPECT_EQ(settle("aXX"), "a");
+  EXPECT_TRUE(plan.activators.empty());
+  EXPECT_EQ(settle("abc"), "a");
+  EXPECT_EQ(plan.activators, (std::vector{NodeId(2), NodeId(3)}));
+  EXPECT_EQ(settle("?b?", 1), "b");
+  EXPECT_EQ(settle("abc"), "b");
+  EXPECT_EQ(settle("abc", 2), "c");
+  EXPECT_EQ(settle("aac", 1), "a");  // a member has changed back
+}
+
+TEST_F(DeploymentPlan, UnsharedFilesAndEmbeddedCodeAreNotSuperseded) {
+  for (const char* files : {"eee", "ffe"}) settle(files);
+  EXPECT_EQ(settle("ffe", 2), "e");
+  for (const char* files : {"abc", "dgc"}) settle(files);
+  EXPECT_EQ(settle("dgc", 2), "c");
+}
+
+TEST_F(DeploymentPlan, TheSharedFileIsStoredFromLevel13) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample = "\2\5first\1\1a\1\1\0\2\1\0\1a\1\0\2\0\1a\1\0\1\1a\1\1"sv;
+  settle("aa");
+  EXPECT_EQ(rows->tree().get(tables::kDeploymentKey), kSample);
+  EXPECT_EQ(tables::decode_record(kSample).members.at(NodeId(2)).sharing, tables::Sharing::has);
+  rows = std::move(store::Store::create().value());
+  level = 12;
+  settle("aa");
+  EXPECT_EQ(rows->tree().get(tables::kDeploymentKey), kSample.substr(0, kSample.size() - 4));
 }
 
 TEST_F(DeploymentPlan, ChangesOfUnidentifiedCodeAreNoVotesLater) {

@@ -207,6 +207,21 @@ class Faults(Case):
         cluster.await_states('superseded', 'active', 'unreachable')
         self.assertEqual(cluster.call('version'), 3)
 
+    def test_a_failover_keeps_the_hotfix_of_an_unprotected_service(self):
+        old, new = (app(version) + b'HERE = __file__\n' for version in (1, 2))
+        cluster = self.enterContext(AppCluster(3))
+        cluster.begin(*3 * [old])
+        self.assert_runs(cluster, old)
+        cluster.wait('the record', lambda: all(
+            each['recorded'] == digest(old) for each in cluster.listing()['members']))
+        forgotten = cluster.leader()
+        for node in {1, 2, 3} - {forgotten}:
+            cluster.install(node, 'app.run', new)
+        cluster.await_states(*('superseded' if node == forgotten else 'active'
+                               for node in (1, 2, 3)))
+        cluster.servers[cluster.leader()].kill()
+        self.assertEqual(cluster.call('version'), 2)
+
     def test_health_names_different_files(self):
         cluster = self.enterContext(AppCluster(3))
         cluster.begin(*3 * [app(1)], witness=3)

@@ -133,6 +133,7 @@ std::vector<tables::MemberView> Deployer::survey() {
          .is_voter = member.role == raft::MemberRole::voter,
          .is_down = is_unreachable || node_.now - known.expected_since > kCodeReportPatienceNs ||
                     (known.report && known.report->unserved == tables::CodeReport::kMustNotLead),
+         .is_drained = known.report && known.report->unserved_as_last_resort,
          .incarnation = known.incarnation,
          .report = is_current ? known.report : std::nullopt});
   }
@@ -147,7 +148,8 @@ tables::DeploymentPlan Deployer::plan_for(const std::vector<tables::MemberView>&
                          .file = code_.usable_file(),
                          .running = code_.running().get(),
                          .accepted = term_.accepted,
-                         .awaits_any_index = term_.awaits_any_index});
+                         .awaits_any_index = term_.awaits_any_index,
+                         .level = node_.cluster_level});
 }
 
 std::optional<bool> Deployer::is_file_everywhere() {

@@ -41,6 +41,7 @@ class DeploymentPlanner {
       if (record_.protection != Protection::unidentified)
         record_.protection = are_own_builds() ? Protection::own_builds : Protection::enforced;
       if (record_.protection == Protection::enforced) supersede_abandoned();
+      follow_shared_file();
     } else if (view_.running != nullptr) {
       adopt();
     }
@@ -100,6 +101,7 @@ class DeploymentPlanner {
       if (file_of(member) != nullptr && file_of(member)->incarnation != member.incarnation)
         record_.members.erase(member.id);
       if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
+      note_sharing(member);
       if (!member.report->has_loaded()) continue;
       const std::string& digest = member.report->digest;
       // Its file may have changed before its first report. It then still runs the active code.
@@ -116,6 +118,68 @@ class DeploymentPlanner {
       return file_of(member) != nullptr && file_of(member)->had_active;
     };
     if (count_voters(has_shared) > 1) record_.was_copied = true;
+  }
+
+  // A file that cannot run replaces nothing.
+  void note_sharing(const MemberView& member) {
+    const auto file = record_.members.find(member.id);
+    if (record_.shared.empty() || file == record_.members.end() || is_undecided(member)) return;
+    Sharing& sharing = file->second.sharing;
+    const CodeReport& report = *member.report;
+    if ((has_usable_file(member) ? report.digest : report.running) == record_.shared)
+      sharing = Sharing::has;
+    else if (has_usable_file(member) && sharing == Sharing::has)
+      sharing = Sharing::has_replaced;
+  }
+
+  bool is_majority(size_t count) const {
+    return 2 * count > count_voters([](const MemberView&) { return true; });
+  }
+
+  bool has_replaced_shared(const MemberView& member) const {
+    return file_of(member) != nullptr && file_of(member)->sharing == Sharing::has_replaced;
+  }
+
+  bool is_shared_replaced() const {
+    return is_majority(
+        count_voters([this](const MemberView& member) { return has_replaced_shared(member); }));
+  }
+
+  // Whether this file must take over from the shared one, which the leader still runs.
+  bool replaces_shared(const std::string& digest) const {
+    return record_.shared == record_.active && is_shared_replaced() &&
+           count_voters([&](const MemberView& member) {
+             return has_replaced_shared(member) && has(member, digest);
+           }) > 0;
+  }
+
+  void set_shared(const std::string& digest) {
+    record_.shared = digest;
+    for (auto& [id, file] : record_.members)
+      file.sharing = !digest.empty() && file.digest == digest ? Sharing::has : Sharing::never_had;
+  }
+
+  // The digest of unidentified code omits its modules, but still tells an old file from a new one.
+  void follow_shared_file() {
+    if (record_.protection != Protection::unidentified) return set_shared({});
+    if (is_shared_replaced()) {
+      if (record_.shared == record_.active) return;
+      store::append_write(&writes_, superseded_key(record_.shared), "");
+      for (auto& [id, file] : record_.members)
+        if (file.digest == record_.shared) file.has_changed = false;
+      return set_shared({});
+    }
+    // Embedded code without a build id has only a digest of its declarations.
+    if (view_.level < kLevelSharedFiles || view_.running == nullptr || view_.running->is_embedded)
+      return;
+    for (const MemberView& member : view_.members) {
+      if (!has_usable_file(member)) continue;
+      const std::string& digest = member.report->digest;
+      const size_t holders = holders_of(digest);
+      if (digest != record_.shared && holders > 1 && is_majority(holders) &&
+          !is_superseded(applied_, digest))
+        return set_shared(digest);
+    }
   }
 
   // Declarations may be accepted before any member has them, so they outlast a failover.
@@ -157,8 +221,9 @@ class DeploymentPlanner {
     if (digest == record_.accepted) return Activation::accepted;
     if (!may_run_commands(applied_, record_, leader().id, digest) && is_unanimous(digest))
       return Activation::majority;
+    if (replaces_shared(digest)) return Activation::majority;
     if (record_.protection != Protection::enforced) return std::nullopt;
-    size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
+    size_t voters = 0, changed = 0, electors = 0, in_favour = 0;
     for (const MemberView& member : view_.members) {
       if (!member.is_voter) continue;
       ++voters;
@@ -166,11 +231,8 @@ class DeploymentPlanner {
       if (!had_active(member)) continue;
       ++electors;
       in_favour += has(member, digest);
-      reachable += !member.is_down;
-      against += !member.is_down && !has(member, digest);
     }
     if (2 * in_favour > electors || 2 * changed > voters) return Activation::majority;
-    if (reachable > 0 && against == 0) return Activation::reachable;
     return std::nullopt;
   }
 
@@ -179,7 +241,10 @@ class DeploymentPlanner {
   }
 
   bool is_active_unreachable() const {
-    return count_voters(is_undecided) + count_voters(runs_active) == 0;
+    return count_voters([](MemberView member) {
+             if (member.is_drained) member.is_down = false;
+             return is_undecided(member) || runs_active(member);
+           }) == 0;
   }
 
   // Whether the active code could serve during an index build that this member starts as leader.
@@ -274,12 +339,13 @@ class DeploymentPlanner {
 
   bool has_other_interface(const Code& code) const {
     return code.is_identified == (record_.protection == Protection::unidentified) ||
-           review_code(applied_, code).interface != applied_.get(kInterfaceKey);
+           review_code(applied_, code, view_.level).interface != applied_.get(kInterfaceKey);
   }
 
   void adopt() {
     if (record_.number == 0 && !applied_.get(store::kSchemaKey)) record_.may_hold = true;
     record_.cluster = view_.cluster;
+    record_.shared.clear();
     record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
     activate(*view_.running, Activation::adopted, false);
   }
@@ -309,7 +375,7 @@ class DeploymentPlanner {
     const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
-    const Review review = review_code(applied_, code);
+    const Review review = review_code(applied_, code, view_.level);
     // The admin has weighed the hazards against the interface that this code replaces.
     if (is_declarations_id(record_.accepted) && review.interface != applied_.get(kInterfaceKey) &&
         record_.accepted != declarations_id(code.definition))
@@ -445,10 +511,10 @@ Definition bound_to(const store::Tree& applied, const Code& code) {
 
 // The schema alone cannot tell code from before a drop from code that reuses the name. The active
 // digest is exempt, because its layout changes only with its declarations.
-Review review_code(const store::Tree& applied, const Code& code) {
+Review review_code(const store::Tree& applied, const Code& code, uint32_t level) {
   const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
   Review review =
-      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition);
+      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition, level);
   if (code.is_identified && review.row_hazards.empty() && is_extended_schema(schema) &&
       code.digest != read_record(applied).active &&
       applied.get(layout_key(code.digest)).value_or(review.layout) != review.layout)

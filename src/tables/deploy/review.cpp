@@ -19,10 +19,43 @@ namespace {
 
 // An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
 constexpr size_t kInterfaceBytesMax = 512 << 10;
+// A type's digest is written as an enumeration of one string, so that a signature still parses.
+constexpr std::string_view kTypeDigestMark = "raftcs.digest:";
+constexpr size_t kTypeDigestDigits = 16;
+constexpr size_t kShortTypeBytesMax = 64;
 constexpr std::string_view kOfArgument = ", argument ";
 constexpr std::string_view kRecord = "record";  // for a row, whose fields are listed separately
 constexpr std::array kMethodLabels{
     "command", "query", "the timer hook", "the session start hook", "the session end hook", "task"};
+
+// The signatures whose long types are digests. The first choice that fits is stored.
+enum class DigestsIn : uint8_t { nothing, methods, everything };
+
+// Inner types go first, so that as much structure as possible remains to be compared.
+void shorten_type(Type* type) {
+  for (Type& part : type->parts) shorten_type(&part);
+  for (Field& field : type->fields) shorten_type(&field.type);
+  const std::string text = text_of(*type);
+  if (text.size() <= kShortTypeBytesMax || type->kind == Type::Kind::optional) return;
+  *type = Type(Type::Kind::text, "enum");
+  Out(&type->choices.emplace_back())
+      .text(std::string(kTypeDigestMark) + sha256_hex(text).substr(0, kTypeDigestDigits));
+}
+
+bool is_type_digest(const Type& type) {
+  return type.choices.size() == 1 && type.choices[0].contains(kTypeDigestMark);
+}
+
+std::string recorded_text(const Type& type, bool has_digests) {
+  if (!has_digests) return text_of(type);
+  Type shortened = type;
+  shorten_type(&shortened);
+  return text_of(shortened);
+}
+
+std::string period_suffix(int64_t period_ms) {
+  return " every " + std::to_string(period_ms) + " ms";
+}
 
 struct CodeInterface {
   std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
@@ -31,10 +64,21 @@ struct CodeInterface {
   std::map<std::string, std::vector<std::string>> positions;
   // A method, and the path of an argument or of a field in one, whose default is not nil.
   std::set<std::pair<std::string, std::string>> defaults;
+  // By place. Those that later code lacks stay, because rows and clients may still have them.
+  std::map<std::string, MemberNumbers> members;
 
   // These are not stored.
   std::map<std::string, std::vector<Field>> arguments;   // for their former names
   std::set<std::pair<std::string, std::string>> inputs;  // each path
+
+  static CodeInterface of(const Definition& code, DigestsIn digests) {
+    CodeInterface all;
+    for (const Table& table : code.tables) all.add(table, digests == DigestsIn::everything);
+    for (const Method& method : code.methods) all.add(method, digests != DigestsIn::nothing);
+    for (const TableIndex& index : code.indexes)
+      all.signatures["index " + index.name] = text_of(index);
+    return all;
+  }
 
   static CodeInterface decode(std::string_view bytes) {
     CodeInterface all;
@@ -50,6 +94,13 @@ struct CodeInterface {
     }
     for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left)
       all.defaults.insert({in.text(), in.text()});
+    for (uint64_t left = in.at_end() ? 0 : in.varint(); left > 0 && !in.failed(); --left) {
+      MemberNumbers& numbers = all.members[in.text()];
+      for (uint64_t count = in.varint(); count > 0 && !in.failed(); --count) {
+        int64_t& number = numbers[in.text()];
+        number = static_cast<int64_t>(in.varint());
+      }
+    }
     return all;
   }
 
@@ -70,6 +121,15 @@ struct CodeInterface {
     for (const auto& [label, path] : defaults) {
       out.text(label);
       out.text(path);
+    }
+    if (!members.empty()) out.varint(members.size());
+    for (const auto& [place, numbers] : members) {
+      out.text(place);
+      out.varint(numbers.size());
+      for (const auto& [name, number] : numbers) {
+        out.text(name);
+        out.varint(static_cast<uint64_t>(number));
+      }
     }
     return out.take_bytes().str();
   }
@@ -99,24 +159,31 @@ struct CodeInterface {
     return parsed ? std::move(*parsed) : Definition();
   }
 
-  void add(const Table& table) {
+  void add(const Table& table, bool has_digests) {
     const bool is_record = table.row.kind == Type::Kind::record;
     signatures["table " + table.name] =
-        text_of(table.key) + " -> " + (is_record ? std::string(kRecord) : text_of(table.row));
+        recorded_text(table.key, has_digests) + " -> " +
+        (is_record ? std::string(kRecord) : recorded_text(table.row, has_digests));
     for (const Field& field : table.row.fields)
-      signatures["table " + table.name + ", field " + field.name] = text_of(field.type);
+      signatures["table " + table.name + ", field " + field.name] =
+          recorded_text(field.type, has_digests);
   }
 
-  void add(const Method& method) {
+  void add(const Method& method, bool has_digests) {
     std::string label = kMethodLabels.at(static_cast<size_t>(method.kind));
     if (method.name.empty()) {
       signatures.try_emplace(label);
       return;
     }
     label += " " + method.name;
-    signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
-    if (method.period_ms != 0)
-      signatures[label] += " every " + std::to_string(method.period_ms) + " ms";
+    std::string types;
+    for (const Field& argument : method.arguments)
+      types.append(types.empty() ? "" : ", ")
+          .append(argument.name)
+          .append(": ")
+          .append(recorded_text(argument.type, has_digests));
+    signatures[label] = "(" + types + ") -> " + recorded_text(method.result, has_digests);
+    if (method.period_ms != 0) signatures[label] += period_suffix(method.period_ms);
     positions.try_emplace(label);
     arguments[label] = method.arguments;
     for (const Field& argument : method.arguments) {
@@ -285,6 +352,30 @@ void check_meanings(const Definition& active, const Definition& code, Review* re
   }
 }
 
+// A new periodic task runs at once. A task that earlier code has declared returns in a rollback,
+// and continues its own schedule.
+void check_periodic_tasks(const CodeInterface& before, const Definition& code, Review* review) {
+  constexpr std::string_view kTask = "task ";
+  constexpr int64_t kHeldPeriodMinMs = 86'400'000;
+  for (const Method& added : code.methods) {
+    if (added.period_ms < kHeldPeriodMinMs ||
+        before.positions.contains(std::string(kTask) + added.name))
+      continue;
+    for (const auto& [label, signature] : before.signatures) {
+      if (!label.starts_with(kTask) || !signature.ends_with(period_suffix(added.period_ms)))
+        continue;
+      const std::string name = label.substr(kTask.size());
+      if (const Method* kept = code.find(Method::Kind::task, name);
+          kept != nullptr && kept->period_ms != 0)
+        continue;
+      review->row_hazards.push_back("task " + added.name +
+                                    ": it is new and runs at once, while the task '" + name +
+                                    "' of the same period ends. If this is a rename, keep "
+                                    "declaring the task under its old name");
+    }
+  }
+}
+
 // Finds tables and fields that take the place of others, which may be an undeclared rename.
 class ReplacementCheck {
  public:
@@ -349,7 +440,9 @@ class ReplacementCheck {
 
   void compare_types(const std::string& place, const Type& stored, const Type& active,
                      const Type& code) {
-    const Type &kept = present_type(stored), &old = present_type(active), &now = present_type(code);
+    const Type &kept = present_type(stored), &now = present_type(code);
+    // A digest names no fields, so the active code may have any stored one.
+    const Type& old = is_type_digest(present_type(active)) ? kept : present_type(active);
     compare(place, kept.fields, old.fields, now.fields);
     for (size_t i = 0; i < std::min(kept.parts.size(), now.parts.size()); ++i)
       compare_types(place, kept.parts[i], i < old.parts.size() ? old.parts[i] : old, now.parts[i]);
@@ -369,6 +462,84 @@ class ReplacementCheck {
   }
 
   Review* review_;
+};
+
+// Finds members of enumerations and flags whose numbers change.
+class MemberCheck {
+ public:
+  using ByPlace = std::map<std::string, MemberNumbers>;
+
+  // Adds the members of the code to `known`.
+  MemberCheck(ByPlace* known, Review* review) : known_(*known), review_(*review) {}
+
+  // Returns the members that the code declares. Requires: it is bound.
+  ByPlace compare(const Definition& code) && {
+    for (const Table& table : code.tables) {
+      const std::string id = "table " + std::to_string(static_cast<unsigned>(table.space));
+      visit(table.key, {Storage::rows, id + " key", "the key of table '" + table.name + "'"});
+      visit(table.row, {Storage::rows, id, "table '" + table.name + "'"});
+    }
+    for (const Method& method : code.methods) {
+      const std::string label =
+          kMethodLabels.at(static_cast<size_t>(method.kind)) + (" " + method.name);
+      for (size_t i = 0; i < method.arguments.size(); ++i) {
+        const std::string id = label + std::string(kOfArgument) + std::to_string(i + 1);
+        visit(method.arguments[i].type, {Storage::calls, id, id});
+      }
+      visit(method.result, {Storage::calls, label + ", result", label + ", result"});
+    }
+    return std::move(declared_);
+  }
+
+ private:
+  enum class Storage : uint8_t { rows, calls };
+  struct Place {
+    Storage storage;
+    std::string id;    // in a table, it consists of slots, because fields can be renamed
+    std::string text;  // for messages
+  };
+
+  void visit(const Type& declared, const Place& place) {
+    const Type& type = present_type(declared);
+    if (!type.members.empty()) compare_numbers(type.members, place);
+    for (size_t i = 0; i < type.parts.size(); ++i)
+      visit(type.parts[i], {place.storage, place.id + "." + std::to_string(i), place.text});
+    for (const Field& field : type.fields) {
+      const std::string& first_name =
+          field.other_names.empty() ? field.name : field.other_names.back();
+      const std::string step =
+          place.storage == Storage::rows ? std::to_string(field.slot) : first_name;
+      visit(field.type,
+            {place.storage, place.id + "." + step, place.text + ", field '" + field.name + "'"});
+    }
+  }
+
+  void compare_numbers(const MemberNumbers& now, const Place& place) {
+    MemberNumbers& known = known_[place.id];
+    const auto moved = std::ranges::find_if(now, [&known](const auto& member) {
+      const auto old = known.find(member.first);
+      return old != known.end() && old->second != member.second;
+    });
+    const bool is_stored = place.storage == Storage::rows;
+    if (moved != now.end())
+      (is_stored ? review_.row_hazards : review_.call_hazards)
+          .push_back(
+              place.text + ": the member '" + moved->first + "' changes its number from " +
+              std::to_string(known.at(moved->first)) + " to " + std::to_string(moved->second) +
+              ", so " + (is_stored ? "stored values" : "the values of older callers") +
+              " would mean other members. Keep the numbers, and give a new member an unused one");
+    // A member whose number has another name now was renamed.
+    std::set<int64_t> numbers;
+    for (const auto& [name, number] : now) numbers.insert(number);
+    std::erase_if(known,
+                  [&numbers](const auto& member) { return numbers.contains(member.second); });
+    for (const auto& [name, number] : now) known[name] = number;
+    declared_[place.id] = now;
+  }
+
+  ByPlace& known_;
+  Review& review_;
+  ByPlace declared_;
 };
 
 void append_slots(const Type& type, std::string* layout) {
@@ -404,6 +575,56 @@ void keep_positions(const std::vector<std::string>& before, std::vector<std::str
   }
 }
 
+// Gives each signature that `code` has not changed its whole types again.
+void expand_digests(const Definition& code, const CodeInterface& after, CodeInterface* before,
+                    Review* review) {
+  const CodeInterface shortened = CodeInterface::of(code, DigestsIn::everything);
+  for (auto& [label, signature] : before->signatures) {
+    const auto now = shortened.signatures.find(label);
+    if (now == shortened.signatures.end() || !signature.contains(kTypeDigestMark)) continue;
+    if (signature == now->second)
+      signature = after.signatures.at(label);
+    else if (!label.starts_with("table "))
+      review->warnings.push_back(
+          label +
+          ": its long types are recorded only as digests, so check yourself that they "
+          "keep their meaning for running clients");
+  }
+}
+
+// `merged` is `after` with what earlier deployments have left. The least useful facts go first.
+std::string record_interface(const Definition& code, CodeInterface merged, CodeInterface after,
+                             uint32_t level, Review* review) {
+  std::string bytes;
+  const auto fits = [&bytes](const CodeInterface& candidate) {
+    bytes = candidate.encode();
+    return bytes.size() <= kInterfaceBytesMax;
+  };
+  if (fits(merged) || fits(after)) return bytes;
+  if (level >= kLevelTypeDigests) {
+    for (const DigestsIn digests :
+         {DigestsIn::nothing, DigestsIn::methods, DigestsIn::everything}) {
+      merged.signatures = after.signatures = CodeInterface::of(code, digests).signatures;
+      CodeInterface without_defaults = after;
+      without_defaults.defaults.clear();
+      if (fits(merged) || fits(after) || fits(without_defaults)) return bytes;
+    }
+  }
+  after.defaults.clear();
+  review->warnings.emplace_back(
+      "the code has too many declarations to record, so the next deployment cannot be compared "
+      "with all of them");
+  std::erase_if(after.signatures, [level](const auto& each) {
+    return level < kLevelTypeDigests || !each.first.starts_with("table ");
+  });
+  std::erase_if(after.members, [](const auto& each) { return !each.first.starts_with("table "); });
+  if (fits(after)) return bytes;
+  after.members.clear();
+  if (fits(after)) return bytes;
+  after.signatures.clear();
+  return fits(after) ? bytes : std::string();
+}
+
 }  // namespace
 
 std::vector<std::string> Review::hazards() const {
@@ -412,20 +633,19 @@ std::vector<std::string> Review::hazards() const {
   return all;
 }
 
-Review review_deployment(std::string_view schema, std::string_view interface, Definition code) {
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code,
+                         uint32_t level) {
   CodeInterface before = CodeInterface::decode(interface);
-  CodeInterface after;
-  for (const Table& table : code.tables) after.add(table);
-  for (const Method& method : code.methods) after.add(method);
-  for (const TableIndex& index : code.indexes)
-    after.signatures["index " + index.name] = text_of(index);
+  CodeInterface after = CodeInterface::of(code, DigestsIn::nothing);
   (void)bind(schema, &code);
   Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
   review.layout = layout_of(code);
+  if (interface.contains(kTypeDigestMark)) expand_digests(code, after, &before, &review);
   const Definition active = before.declarations();
   if (const auto stored = read_schema(schema))
     ReplacementCheck(&review).compare("table '", *stored, active.tables, code.tables);
   check_meanings(active, code, &review);
+  check_periodic_tasks(before, code, &review);
   for (const Table& table : code.tables) follow_renames(table, &before, &review);
   compare_signatures(before, after, &review);
   check_defaults(before, after, &review);
@@ -438,17 +658,10 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
       note_move(place, before, &review);
     keep_positions(names, &merged.positions[place]);
   }
-  review.interface = merged.encode();
-  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
-  after.signatures.clear();
-  after.defaults.clear();
-  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
-  if (review.interface.size() > kInterfaceBytesMax) {
-    review.interface.clear();
-    review.warnings.emplace_back(
-        "the code has too many methods to record, so the next deployment cannot be compared with "
-        "it");
-  }
+  merged.members = std::move(before.members);
+  if (level >= kLevelMemberNumbers)
+    after.members = MemberCheck(&merged.members, &review).compare(code);
+  review.interface = record_interface(code, std::move(merged), std::move(after), level, &review);
   return review;
 }
 

@@ -8,9 +8,14 @@
 #include <string_view>
 #include <vector>
 
+#include "rsm/ops.hpp"
 #include "tables/types/definition.hpp"
 
 namespace raftcs::tables {
+
+// An interface that is too large has digests for its long types, instead of no signatures.
+constexpr uint32_t kLevelTypeDigests = 13;
+constexpr uint32_t kLevelMemberNumbers = 13;  // an interface has the Type::members of the code
 
 constexpr const char* kUnprotectedWarning =
     "this deployment makes the service unprotected: members keep no copy of its code, and a "
@@ -25,7 +30,7 @@ struct Review {
 
   std::vector<std::string> changes{};       // of tables, fields and methods
   std::vector<std::string> warnings{};      // including those that the code has declared
-  std::vector<std::string> row_hazards{};   // the code would misread stored rows
+  std::vector<std::string> row_hazards{};   // the code would misread stored rows or schedules
   std::vector<std::string> call_hazards{};  // it would misread calls, or clients its results
   std::string interface{};                  // encoded, for the review of the next deployment
   std::string layout{};                     // a hash of the spaces and slots that the code uses
@@ -34,7 +39,9 @@ struct Review {
   std::vector<std::string> hazards() const;  // of both kinds
 };
 
-// `interface` is that of the previous review, or empty. Requires: the code fits the schema.
-Review review_deployment(std::string_view schema, std::string_view interface, Definition code);
+// `interface` is that of the previous review, or empty. The cluster's feature level decides what
+// the new one records. Requires: the code fits the schema.
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code,
+                         uint32_t level = rsm::kLevelMax);
 
 }  // namespace raftcs::tables

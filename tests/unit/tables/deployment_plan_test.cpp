@@ -16,10 +16,15 @@ struct Letter final : tables::Code {
   explicit Letter(char letter) {
     digest = std::string(1, letter);
     is_identified = letter < 'a';
+    is_embedded = letter == 'e' || letter == 'f';
     if (letter == 'I' || letter == 'J')  // each has an index of its own
       definition = tables::parse_definition(kTable + "\ntable by: index t(" + digest + ")").value();
     else if (letter == 'T')
       definition = tables::parse_definition(kTable).value();
+    else if (letter == 'L')  // its signature exceeds 512 KiB
+      definition =
+          tables::parse_definition("query f() -> enum[\"" + std::string(600'000, 'x') + "\"]")
+              .value();
   }
   Result<std::unique_ptr<tables::Worker>> start_worker() override {
     return Status(RAFTCS_ERR_UNSUPPORTED, "planning starts no worker");
@@ -33,8 +38,10 @@ class DeploymentPlan : public testing::Test {
   std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
     for (int step = 0; step < 5; ++step) {
       const tables::DeploymentRecord now = record();
-      tables::LeaderView view{
-          .cluster = cluster, .accepted = accept, .awaits_any_index = awaits_any_index};
+      tables::LeaderView view{.cluster = cluster,
+                              .accepted = accept,
+                              .awaits_any_index = awaits_any_index,
+                              .level = level};
       for (size_t i = 0; i < files.size(); ++i) view.members.push_back(member(i, files[i], now));
       std::swap(view.members[0], view.members[leader]);
       const Letter file(files[leader]);
@@ -52,6 +59,7 @@ class DeploymentPlan : public testing::Test {
 
   tables::MemberView member(size_t i, char file, const tables::DeploymentRecord& now) {
     tables::MemberView view{.id = NodeId(i + 1), .is_down = file == '-', .incarnation = disks[i]};
+    if (drained == i) view.is_down = view.is_drained = true;
     if (file == '-' || file == '?') return view;
     const std::string digest(1, file);
     if (digest == now.active && keeps_copies) copies[i] = digest;
@@ -76,6 +84,8 @@ class DeploymentPlan : public testing::Test {
   std::unique_ptr<store::Store> rows = std::move(store::Store::create().value());
   std::string cluster = "first";
   bool keeps_copies = true, awaits_any_index = false;
+  uint32_t level = rsm::kLevelMax;
+  std::optional<size_t> drained;
   std::map<size_t, std::string> disks, copies;
   tables::DeploymentPlan plan;
 };
@@ -88,6 +98,24 @@ TEST_F(DeploymentPlan, NeedsAMajorityAndNeverReturnsToAForgottenMember) {
   EXPECT_EQ(settle("--A", 2), "B");
   EXPECT_EQ(settle("ABA"), "B");
   EXPECT_EQ(settle("AAA"), "A");
+}
+
+TEST_F(DeploymentPlan, ACanaryWaitsWhileTheOtherVotersAreDownOrDrained) {
+  for (const char* files : {"AAA", "BAA", "B--"}) EXPECT_EQ(settle(files), "A") << files;
+  drained = 1;
+  EXPECT_EQ(settle("BA-"), "A");
+  copies.erase(0);  // after a restart, the member runs its canary
+  for (const char* files : {"BA-", "B?-"}) EXPECT_EQ(settle(files), "A") << files;
+  drained.reset();
+  EXPECT_EQ(settle("B--"), "B");
+  EXPECT_EQ(tables::read_history(rows->tree()).back().cause, tables::Activation::leader);
+}
+
+TEST_F(DeploymentPlan, AMinoritysHotfixWaitsUntilItIsAccepted) {
+  for (const char* files : {"AA", "BA", "B-"}) EXPECT_EQ(settle(files), "A") << files;
+  EXPECT_EQ(settle("B-", 0, "B"), "B");
+  EXPECT_STREQ(text_of(static_cast<tables::Activation>(2)), "reachable");
+  EXPECT_STREQ(text_of(static_cast<tables::Activation>(3)), "accepted");
 }
 
 TEST_F(DeploymentPlan, AnOutvotedLeaderNamesThoseThatCanActivate) {
@@ -161,7 +189,9 @@ TEST_F(DeploymentPlan, AMemberThatRunsItsCopyOfTheActiveCodeHasHadIt) {
   settle("A???");
   settle("AX??");
   copies[1] = "A";  // it had the file between two reports
-  EXPECT_EQ(settle("-BBB", 1), "B");
+  EXPECT_EQ(settle("-BBB", 1), "A");
+  EXPECT_TRUE(record().members.at(NodeId(2)).had_active);
+  EXPECT_EQ(settle("BB??", 1), "B");
 }
 
 TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {
@@ -251,7 +281,46 @@ TEST_F(DeploymentPlan, OwnBuildsRunWhereverTheyLead) {
 TEST_F(DeploymentPlan, UnidentifiedCodeRunsWhereverItLeads) {
   settle("aaa");
   EXPECT_EQ(settle("baa"), "b");
-  EXPECT_EQ(settle("bba", 2), "a");
+  EXPECT_EQ(settle("baa", 2), "a");
+}
+
+TEST_F(DeploymentPlan, AFailoverUndoesNoHotfixOfUnidentifiedCode) {
+  for (const char* files : {"aaa", "baa", "bba"}) settle(files);
+  EXPECT_EQ(settle("-ba", 2), "b");
+  EXPECT_EQ(settle("cba"), "c");
+  EXPECT_EQ(settle("-ba", 2), "c");
+  EXPECT_EQ(settle("-ba", 2, "a"), "a");
+}
+
+TEST_F(DeploymentPlan, ALeaderWhoseSharedFileWasReplacedGivesWay) {
+  settle("aaa");
+  EXPECT_EQ(settle("aXX"), "a");
+  EXPECT_TRUE(plan.activators.empty());
+  EXPECT_EQ(settle("abc"), "a");
+  EXPECT_EQ(plan.activators, (std::vector{NodeId(2), NodeId(3)}));
+  EXPECT_EQ(settle("?b?", 1), "b");
+  EXPECT_EQ(settle("abc"), "b");
+  EXPECT_EQ(settle("abc", 2), "c");
+  EXPECT_EQ(settle("aac", 1), "a");  // a member has changed back
+}
+
+TEST_F(DeploymentPlan, UnsharedFilesAndEmbeddedCodeAreNotSuperseded) {
+  for (const char* files : {"eee", "ffe"}) settle(files);
+  EXPECT_EQ(settle("ffe", 2), "e");
+  for (const char* files : {"abc", "dgc"}) settle(files);
+  EXPECT_EQ(settle("dgc", 2), "c");
+}
+
+TEST_F(DeploymentPlan, TheSharedFileIsStoredFromLevel13) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample = "\2\5first\1\1a\1\1\0\2\1\0\1a\1\0\2\0\1a\1\0\1\1a\1\1"sv;
+  settle("aa");
+  EXPECT_EQ(rows->tree().get(tables::kDeploymentKey), kSample);
+  EXPECT_EQ(tables::decode_record(kSample).members.at(NodeId(2)).sharing, tables::Sharing::has);
+  rows = std::move(store::Store::create().value());
+  level = 12;
+  settle("aa");
+  EXPECT_EQ(rows->tree().get(tables::kDeploymentKey), kSample.substr(0, kSample.size() - 4));
 }
 
 TEST_F(DeploymentPlan, ChangesOfUnidentifiedCodeAreNoVotesLater) {
@@ -270,19 +339,25 @@ TEST_F(DeploymentPlan, ASupersededLeaderGivesWayToOtherCode) {
 }
 
 TEST_F(DeploymentPlan, AMemberThatSkipsVersionsDoesNotEndTheProtection) {
-  for (const char* files : {"AA", "B-", "C-", "CD"}) settle(files);
+  settle("AA");
+  for (const std::string fix : {"B", "C"}) settle(fix + "-", 0, fix);
+  settle("CD");
   EXPECT_EQ(record().protection, tables::Protection::enforced);
 }
 
 TEST_F(DeploymentPlan, AFixOnTheOnlyReachableMemberSupersedesTheCodeThatItMissed) {
-  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BA");
   EXPECT_EQ(settle("-C", 1), "C");
   EXPECT_EQ(settle("BC", 1), "C");
   EXPECT_EQ(settle("B-"), "C");
 }
 
 TEST_F(DeploymentPlan, SuchAFixMayArriveWithARestart) {
-  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BA");
   for (const char* files : {"?C", "-C", "BC"}) settle(files, 1);
   EXPECT_EQ(settle("B-"), "C");
 }
@@ -295,7 +370,9 @@ TEST_F(DeploymentPlan, OnlyTheDeploymentThatEndsTheProtectionWarns) {
 }
 
 TEST_F(DeploymentPlan, RestartsWithDifferentFilesKeepTheProtection) {
-  for (const char* files : {"AA", "B-", "BC"}) settle(files);
+  settle("AA");
+  settle("B-", 0, "B");
+  settle("BC");
   EXPECT_EQ(settle("-C", 1), "C");
   EXPECT_EQ(settle("BC"), "C");
   EXPECT_EQ(record().protection, tables::Protection::enforced);
@@ -313,7 +390,9 @@ TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
 }
 
 TEST_F(DeploymentPlan, AFileThatArrivedWhileItsMemberWasDownUndoesNoHotfix) {
-  for (const char* files : {"AA", "B-", "C-", "CB"}) settle(files);
+  settle("AA");
+  for (const std::string fix : {"B", "C"}) settle(fix + "-", 0, fix);
+  settle("CB");
   EXPECT_EQ(settle("-B", 1), "C");
 }
 
@@ -322,6 +401,18 @@ TEST_F(DeploymentPlan, ARestoreKeepsTheProtection) {
   cluster = "restored";
   for (const char* files : {"A", "AB"}) settle(files);
   EXPECT_EQ(settle("AB", 1), "A");
+}
+
+TEST_F(DeploymentPlan, Level13RecordsOmittedSignatures) {
+  const auto has_signature = [this] {
+    return rows->tree().get(tables::kInterfaceKey).value_or("").contains("() -> ");
+  };
+  level = 12;
+  EXPECT_EQ(settle("L"), "L");
+  EXPECT_FALSE(has_signature());
+  level = 13;
+  EXPECT_EQ(settle("L"), "L");
+  EXPECT_TRUE(has_signature());
 }
 
 TEST_F(DeploymentPlan, TheHistoryIsBounded) {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tables/schema/schema.hpp"
+#include "tables/types/arguments.hpp"
 
 namespace raftcs::test::TEST_FILE {
 
@@ -16,7 +17,8 @@ tables::Review review_of_last(const Lines& versions) {
     const tables::Definition code = tables::parse_definition(text + "\n").value();
     review = tables::review_deployment(schema, review.interface, code);
     // Otherwise the leader would record the same code again and again.
-    EXPECT_EQ(tables::review_deployment({}, review.interface, code).interface, review.interface);
+    EXPECT_EQ(tables::review_deployment(schema, review.interface, code).interface,
+              review.interface);
     tables::Definition bound = code;
     schema = tables::bind(schema, &bound).value();
     // Otherwise a restart or an upgrade would hold the active code.
@@ -166,6 +168,130 @@ TEST(Review, ATypeWithAnotherMeaningOfTheSameBytesIsAHazard) {
                             "e: timestamp, g: bytes, h: duration = 5)"})
                 .hazards(),
             Lines());
+}
+
+// Its signatures exceed 512 KiB, because of nine declarations that have the same long type.
+std::string with_long_types(const std::string& code, const std::string& kind = "query") {
+  const std::string type = "enum[\"" + std::string(60'000, 'x') + "\"]";
+  std::string text = code;
+  for (int i = 0; i < 9; ++i)
+    text.append("\n" + kind)
+        .append(" long")
+        .append(std::to_string(i))
+        .append(kind == "query" ? "() -> " : ": int -> ")
+        .append(type);
+  return text;
+}
+
+TEST(Review, LongTypesHideNoHazard) {
+  const std::string padding = ", " + std::string(70, 'p') + ": int = 0}}";
+  for (const std::string kind : {"query", "table"}) {
+    for (const auto& [first, second] : std::vector<std::pair<std::string, std::string>>{
+             {"table t: int -> {cents: int = 0}", "table t: int -> {sum: int = 0}"},
+             {"table t: int -> {r: {a: int = 0" + padding,
+              "table t: int -> {r: {b: int = 0" + padding},
+             {"command f(ttl: int)", "command f(ttl: duration)"}}) {
+      const tables::Review review =
+          review_of_last({with_long_types(first, kind), with_long_types(second, kind)});
+      EXPECT_EQ(review.hazards().size(), 1u) << kind << second;
+      EXPECT_EQ(review.warnings, Lines());
+      EXPECT_LE(review.changes.size(), 2u);
+    }
+  }
+}
+
+TEST(Review, SignaturesThatLevel12OmittedHoldNothing) {
+  auto first = tables::parse_definition(with_long_types("table t: int -> {a: int = 0}")).value();
+  const std::string omitted = tables::review_deployment({}, {}, first, 12).interface;
+  EXPECT_EQ(omitted[0], '\0');  // the number of signatures
+  const std::string schema = tables::bind({}, &first).value();
+  const tables::Review again = tables::review_deployment(schema, omitted, first);
+  EXPECT_EQ(again.hazards(), Lines());
+  EXPECT_NE(again.interface, omitted);
+  const auto renamed = tables::parse_definition("table t: int -> {b: int = 0}").value();
+  EXPECT_EQ(tables::review_deployment(schema, omitted, renamed).hazards(), Lines());
+  EXPECT_EQ(tables::review_deployment(schema, again.interface, renamed).hazards().size(), 1u);
+}
+
+TEST(Review, ReadsADigestAsLevel13StoresIt) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample =
+      "\x01\x07query f\x2c() -> enum[\"raftcs.digest:4ebec04423255d6f\"]\0\0"sv;
+  const auto review_with = [&](char letter) {
+    const std::string text = "query f() -> enum[\"" + std::string(70, letter) + "\"]";
+    return tables::review_deployment({}, kSample, tables::parse_definition(text).value());
+  };
+  EXPECT_EQ(review_with('a').changes, Lines());
+  EXPECT_EQ(review_with('a').warnings, Lines());
+  EXPECT_EQ(review_with('b').warnings.size(), 1u);
+}
+
+TEST(Review, AReplacedPeriodicTaskOfADayOrMoreIsAHazard) {
+  const std::string bill = "task bill() every 86400000", charge = "task charge() every 86400000";
+  for (const std::string& next : {charge, "task bill()\n" + charge}) {
+    const Lines hazards = review_of_last({bill, next}).row_hazards;
+    ASSERT_EQ(hazards.size(), 1u) << next;
+    EXPECT_TRUE(hazards[0].starts_with("task charge: it is new and runs at once")) << hazards[0];
+  }
+  for (const Lines& versions :
+       std::vector<Lines>{{bill, charge, bill},
+                          {bill, "task bill()\n" + charge, bill},
+                          {bill, bill + "\n" + charge},
+                          {bill, "command f()", charge},
+                          {bill, "task charge() every 186400000"},
+                          {"task bill() every 86399999", "task charge() every 86399999"}})
+    EXPECT_EQ(review_of_last(versions).hazards(), Lines()) << versions.back();
+}
+
+const std::string kRoles = R"(enum[1, 2]<"EDITOR": 1, "ADMIN": 2>)";
+const std::string kInsertedRole = R"(enum[1, 2, 3]<"VIEWER": 1, "EDITOR": 2, "ADMIN": 3>)";
+
+TEST(Review, AMemberWhoseNumberChangesIsAHazard) {
+  const std::string table = "table t: int -> ";
+  for (const Lines& versions : std::vector<Lines>{
+           {table + kRoles, table + kInsertedRole},
+           {table + kInsertedRole, table + kRoles},
+           {table + R"(int<"READ": 1>)", table + R"(int<"LIST": 1, "READ": 2>)"},
+           {"table t: (str, " + kRoles + ") -> int",
+            "table t: (str, " + kInsertedRole + ") -> int"},
+           {table + "{a: " + kRoles + "}",
+            "table u was t: int -> {c: int = 0, b was a: optional[" + kInsertedRole + "]}"},
+           {table + kRoles, table + "enum[1, 2]", table + kInsertedRole},
+           {table + kRoles, "command f()", table + kInsertedRole}})
+    EXPECT_EQ(review_of_last(versions).row_hazards.size(), 1u) << versions.back();
+  EXPECT_EQ(review_of_last({"task f(r: list[{a: " + kRoles + "}])",
+                            "task f(r: list[{a: " + kInsertedRole + "}])"})
+                .call_hazards,
+            Lines{"task f, argument 1, field 'a': the member 'ADMIN' changes its number from 2 to "
+                  "3, so the values of older callers would mean other members. Keep the numbers, "
+                  "and give a new member an unused one"});
+}
+
+TEST(Review, RenamedAddedAndUnnamedMembersPass) {
+  const std::string table = "table t: int -> ";
+  for (const Lines& versions : std::vector<Lines>{
+           {table + kRoles, table + R"(enum[1, 2, 3]<"WRITER": 1, "ADMIN": 2, "GUEST": 3>)"},
+           {table + kRoles, table + R"(enum[1, 2]<"WRITER": 1, "ADMIN": 2>)", table + kRoles},
+           {table + "enum[1, 2]", table + kInsertedRole},
+           {table + R"(int<"?": 1, "?": 2>)", table + R"(int<"A": 1, "?": 2>)"}})
+    EXPECT_EQ(review_of_last(versions).hazards(), Lines()) << versions.back();
+}
+
+TEST(Review, MembersAreStoredFromLevel13) {
+  using namespace std::string_view_literals;
+  constexpr auto kSample = "\x01\x07table t\x0aint -> int\0\0\x01\x08table 16\x01\x01W\x02"sv;
+  const auto code = tables::parse_definition(R"(table t: int -> int<"W": 2>)").value();
+  EXPECT_EQ(tables::review_deployment({}, {}, code).interface, kSample);
+  EXPECT_EQ(tables::review_deployment({}, {}, code, 12).interface,
+            kSample.substr(0, kSample.find("\x01\x08")));
+  const auto moved = tables::parse_definition(R"(table t: int -> int<"W": 4>)").value();
+  EXPECT_EQ(tables::review_deployment({}, kSample, moved).row_hazards.size(), 1u);
+}
+
+TEST(Review, ACallCarriesItsDeclarationWithoutMembers) {
+  const std::string call = "\x91\xa1q";
+  EXPECT_EQ(tables::with_declaration(call, R"(query q(a: int<"\">": 1> = 1 @"a < b") -> nil)"),
+            tables::with_declaration(call, R"(query q(a: int = 1 @"a < b") -> nil)"));
 }
 
 TEST(Review, ListsEachChange) {

@@ -83,9 +83,10 @@ RAFTCS_API raftcs_status_t raftcs_cancel_timer(raftcs_txn_t* txn, const char* na
  * INVALID_ARGUMENT: the declaration is invalid. */
 RAFTCS_API raftcs_value_t* raftcs_message(raftcs_txn_t* txn, const char* declaration);
 
-/* Sends a copy of `message` to a session, such as txn->session, if the call commits. A C client
- * reads it with raftcs_call_from_push. Returns BUSY, which does not fail the call, if the session
- * has too many unacknowledged pushes; nothing is sent then. BAD_STATE: the method is a query. */
+/* Sends a copy of `message` to a session, such as raftcs_session(txn), if the call commits. A C
+ * client reads it with raftcs_call_from_push. Returns BUSY, which does not fail the call, if the
+ * session has too many unacknowledged pushes; nothing is sent then.
+ * BAD_STATE: the method is a query. */
 RAFTCS_API raftcs_status_t raftcs_push(raftcs_txn_t* txn, uint64_t session,
                                        raftcs_value_t* message);
 

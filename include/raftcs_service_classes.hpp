@@ -138,12 +138,32 @@ class TimerQueue final : public Timers {
 // What a command or a hook knows and may do. Valid during that call only.
 class Context {
  public:
-  const uint64_t index;  // of the log entry, which several commands can share; 0 in hooks
-  // A table service that stores the session must declare on_session_end. Otherwise a client may
-  // silently renew a lost session under a new number.
-  const uint64_t session;  // 0 in a task and in on_timer
-  const int64_t now_ms;    // cluster time, not the time of day
-  const uint32_t version;  // the behaviour version in force
+  // Gives the session's number when it is called or converted, so that a table service can check
+  // and note each read, as raftcs_session does. It throws where that function fails the call.
+  class SessionAccessor {
+   public:
+    SessionAccessor(const SessionAccessor&) = delete;  // write `auto number = ctx.session()`
+
+    uint64_t operator()() const {
+      if (txn_ == nullptr) return number_;
+      if (const char* const reason = raftcs_session_error(txn_)) throw std::runtime_error(reason);
+      return raftcs_session(txn_);
+    }
+    operator uint64_t() const { return (*this)(); }  // NOLINT(google-explicit-constructor)
+
+   private:
+    friend Context;
+    explicit SessionAccessor(raftcs_txn_t* txn) : txn_(txn) {}
+    explicit SessionAccessor(uint64_t number) : number_(number) {}
+
+    raftcs_txn_t* const txn_ = nullptr;  // of a table service
+    const uint64_t number_ = 0;          // of a deterministic service
+  };
+
+  const uint64_t index;           // of the log entry, which several commands can share; 0 in hooks
+  const SessionAccessor session;  // 0 in a task and in on_timer
+  const int64_t now_ms;           // cluster time, not the time of day
+  const uint32_t version;         // the behaviour version in force
 
   Context(const Context&) = delete;
 
@@ -218,7 +238,7 @@ class Context {
   template <class>
   friend class TableService;
   explicit Context(raftcs_txn_t* txn)
-      : index(txn->index), session(txn->session), now_ms(txn->now_ms), version(1), txn_(txn) {}
+      : index(txn->index), session(txn), now_ms(txn->now_ms), version(1), txn_(txn) {}
   Context(const raftcs_sm::Command& call, raftcs_sm::Answer& answer, detail::typed::Timers& timers,
           bool has_on_timer)
       : index(call.index),

@@ -499,7 +499,7 @@ class __attribute__((visibility("hidden"))) TableService {
     if constexpr (requires { (service.*kFunction)(context, static_cast<Values&&>(values)...); }) {
       return (service.*kFunction)(context, static_cast<Values&&>(values)...);
     } else {
-      // Reading Context::session leaves no trace, so only a method without a Context qualifies.
+      // Reading Context::now_ms leaves no trace, so only a method without a Context qualifies.
       context.txn_->ignores_caller = 1;
       raftcs_ignore_time(context.txn_);
       return (service.*kFunction)(static_cast<Values&&>(values)...);

@@ -120,9 +120,8 @@ struct raftcs_txn {
   void* host;
   void* context;  /* raftcs_table_service_t.context */
   uint64_t index; /* rises with each transaction, also across restores; 0 in a query */
-  /* A command that stores `session` calls raftcs_rely_on_session, unless the service declares
-   * "session_end". Otherwise a client may silently renew a lost session under a new number. */
-  uint64_t session;   /* of the caller, or the one that starts or ends; otherwise 0 */
+  /* For bindings. A method calls raftcs_session instead. */
+  uint64_t unchecked_session;
   int64_t now_ms;     /* cluster time, not the time of day */
   const char* caller; /* the name of the caller's key; empty without keys, and in a timer */
   size_t argument_count;
@@ -185,8 +184,8 @@ struct raftcs_txn {
   /* The user for whom the caller vouches, as the HTTP gateway can; otherwise the same as `caller`.
    * raftcs_method.h ensures that this field exists; without it, check RAFTCS_TXN_HAS_ROWS. */
   const char* user;
-  /* A query sets this to 1 if it has not used `session`, `caller` or `user`. All its watchers with
-   * equal arguments then share one run. */
+  /* A query sets this to 1 if it has not used the session, `caller` or `user`. All its watchers
+   * with equal arguments then share one run. */
   uint64_t ignores_caller;
 
   /* RAFTCS_TXN_HAS_TASKS tells whether the next four fields exist. */
@@ -216,16 +215,30 @@ static inline void raftcs_ignore_time(raftcs_txn_t* txn) {
   if (txn->struct_size > offsetof(raftcs_txn_t, ignores_time)) txn->ignores_time = 1;
 }
 
-/* Returns NULL if the method may use `session`, and otherwise a reason for `fail`. Without session
- * hooks, the users for whom a caller vouches share sessions, so only `user` identifies them. */
+/* For bindings: returns NULL if the method may read its session, or else a reason for `fail`. */
 static inline const char* raftcs_session_error(const raftcs_txn_t* txn) {
   return txn->struct_size > offsetof(raftcs_txn_t, session_error) ? txn->session_error : NULL;
 }
 
-/* A command calls this if it has read `session`. From feature level 12, the caller's client then
- * reports the loss of that session, and by default does not replace it. */
+/* For bindings: notes that a command has read `unchecked_session`. */
 static inline void raftcs_rely_on_session(raftcs_txn_t* txn) {
   if (txn->struct_size > offsetof(raftcs_txn_t, relies_on_session)) txn->relies_on_session = 1;
+}
+
+/* Returns the caller's session, or the one that starts or ends; 0 in a task and in a timer. From
+ * feature level 12, once a command has read it, the caller's client reports the loss of that
+ * session, and by default does not replace it.
+ *
+ * Fails the call and returns 0 if the session does not identify the caller. Without session hooks,
+ * the users for whom a caller vouches share sessions, so only `user` identifies them. */
+static inline uint64_t raftcs_session(raftcs_txn_t* txn) {
+  const char* const reason = raftcs_session_error(txn);
+  if (reason != NULL) {
+    txn->fail(txn, reason, strlen(reason));
+    return 0;
+  }
+  raftcs_rely_on_session(txn);
+  return txn->unchecked_session;
 }
 
 /* False if the raftcs_txn_t ends with `fail`. */

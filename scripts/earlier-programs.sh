@@ -200,6 +200,9 @@ git archive "$earlier_release" docs examples tests/{bindings,cluster,rig} |
   tar -xmC "$tree" || exit
 ln -s "$root"/{bindings,include,package.json} "$tree"
 cd "$tree/tests/cluster/tables" || exit
+# The changelog's upgrade step for the session of a table method.
+sed -i 's/\btx\.Session\b/tx.SessionID()/g' go/*.go
+sed -i 's/\bctx\.session\b/&()/g' rust/*.rs "$tree/docs/extend/tables-rust.md"
 for language; do "test_$language"; done
 echo "earlier programs: $passed passed, $failed failed"
 [ $failed -eq 0 ]

@@ -87,7 +87,8 @@ raftcs_status_t run_view(raftcs_txn_t* txn) {
       found = world.marked_in({static_cast<const char*>(row.data), row.len})->number;
   }
   std::string reply;
-  tables::Out(&reply).array(2).natural(found).natural(what == kViewOfSession ? txn->session : 0);
+  const uint64_t session = what == kViewOfSession ? txn->unchecked_session : 0;
+  tables::Out(&reply).array(2).natural(found).natural(session);
   return txn->reply(txn, reply.data(), reply.size());
 }
 

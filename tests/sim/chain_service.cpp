@@ -44,7 +44,7 @@ class ChainMethod {
         run_(world_.runs.emplace_back()) {
     run_.number = world_.runs.size();
     run_.kind = kind;
-    run_.session = SessionNum(txn->session);
+    run_.session = SessionNum(txn->unchecked_session);
     run_.now_ms = txn->now_ms;
   }
 

@@ -113,6 +113,7 @@ static void txn_note(raftcs_txn_t *t, _GoString_ text) { t->note(t, BYTES(text))
 import "C"
 
 import (
+	"errors"
 	"log"
 	"math"
 	"os"
@@ -220,15 +221,11 @@ func serveTables(address string, types []AnyType) error {
 
 // Tx is one call of a table service's method or hook. Use it only on the goroutine that runs the
 // method, until the method returns. Another goroutine that uses it ends, and the call fails.
-//
-// A service that stores Session must declare OnSessionEnd. Otherwise a client may silently renew a
-// lost session under a new number.
 type Tx struct {
-	Index   uint64 // rises with each transaction, also across restores; 0 in a query
-	Session uint64 // of the caller, or the one that starts or ends; 0 in a task and in OnTimer
-	NowMs   int64  // cluster time, not the time of day
-	Caller  string // the name of the caller's key; empty without keys, in a task and in OnTimer
-	User    string // the user for whom a gateway vouches; otherwise Caller
+	Index  uint64 // rises with each transaction, also across restores; 0 in a query
+	NowMs  int64  // cluster time, not the time of day
+	Caller string // the name of the caller's key; empty without keys, in a task and in OnTimer
+	User   string // the user for whom a gateway vouches; otherwise Caller
 
 	service  *TableService
 	txn      *C.raftcs_txn_t
@@ -251,18 +248,34 @@ const misuseText = "tables and a Tx work only inside their method, on the gorout
 func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []byte) {
 	txn := (*C.raftcs_txn_t)(address)
 	offered := cgo.Handle((*C.table_type_t)(txn.context).offer).Value().(*offer)
-	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
+	tx = &Tx{Index: uint64(txn.index), NowMs: int64(txn.now_ms),
 		Caller: C.GoString(txn.caller), User: C.GoString(txn.user), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {
 		tx.beginCommand()
 	} else if method.ignoresCaller {
-		tx.Session, tx.Caller, tx.User, txn.ignores_caller = 0, "", "", 1
+		tx.Caller, tx.User, txn.ignores_caller = "", "", 1
 	}
 	if method.ignoresTime {
 		tx.NowMs = 0
 		C.raftcs_ignore_time(txn)
 	}
 	return tx, method, bytesOf(txn.argument_array)
+}
+
+// SessionID returns the caller's session, or the one that starts or ends; 0 in a task and in
+// OnTimer. Once a command has read it, the caller's client does not replace that session silently.
+//
+// It fails the call if a gateway vouches for the user and the service has no session hook: use
+// User there.
+func (tx *Tx) SessionID() uint64 {
+	txn := tx.check()
+	if txn.ignores_caller != 0 {
+		return 0
+	}
+	if reason := C.raftcs_session_error(txn); reason != nil {
+		tx.abort(errors.New(C.GoString(reason)))
+	}
+	return uint64(C.raftcs_session(txn))
 }
 
 // check relies on cgo, which gives the goroutine of a callback a thread of its own.

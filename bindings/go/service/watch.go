@@ -37,8 +37,8 @@ type watchStep[R any] struct {
 }
 
 // IgnoresCaller lets all watchers of an equal call share one run of a table service's query. The
-// Session, Caller and User of its Tx are then always zero. Use it where the method is declared. It
-// panics for any other method.
+// SessionID, Caller and User of its Tx are then always zero. Use it where the method is declared.
+// It panics for any other method.
 func (m Method[A, R]) IgnoresCaller() Method[A, R] {
 	if m.declared.table == nil || !m.declared.table.isQuery {
 		panic("raftcs: " + m.declared.Name + " is not a TableQuery: remove its IgnoresCaller")

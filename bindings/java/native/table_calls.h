@@ -49,9 +49,10 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
                                ? bytes_from(env, txn->argument_array.data, txn->argument_array.len)
                                : NULL;
     if (arguments != NULL) {
-      const jint uses = (*env)->CallIntMethod(
-          env, runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
-          (jlong)txn->session, (jlong)txn->now_ms, caller, user, session_error, arguments);
+      const jint uses =
+          (*env)->CallIntMethod(env, runner, self->run, NUMBER(txn), (jint)txn->method,
+                                (jlong)txn->index, (jlong)txn->unchecked_session,
+                                (jlong)txn->now_ms, caller, user, session_error, arguments);
       txn->ignores_caller = (uses & 1) != 0;
       if ((uses & 2) != 0) raftcs_ignore_time(txn);
       if ((uses & 4) != 0) raftcs_rely_on_session(txn);

@@ -16,7 +16,7 @@ void run_here(raftcs_txn_t* txn, uint32_t type_number) {
                                number(env, txn->method),
                                buffer(env, txn->argument_array),
                                natural(env, txn->index),
-                               natural(env, txn->session),
+                               natural(env, txn->unchecked_session),
                                number(env, (double)txn->now_ms),
                                text(env, txn->caller),
                                text(env, txn->user),

@@ -206,7 +206,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.method = static_cast<uint32_t>(&method - definition_.methods.data());
   txn.context = service_.context;
   txn.index = number;
-  txn.session = session;
+  txn.unchecked_session = session;
   txn.now_ms = batch.now.cluster_ms;
   txn.caller = caller.c_str();
   txn.user = user.empty() ? txn.caller : user.c_str();

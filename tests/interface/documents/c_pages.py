@@ -15,7 +15,7 @@ RICHEST = '''static raftcs_status_t find_richest(raftcs_txn_t* txn) {
 }
 '''
 FURTHER_METHODS = '''{"command remind(ms: int)", remind},
-    {"task notify(session: uint64)", notify}, {"session_end", ended},
+    {"task notify(session: uint64)", notify},
     {"query richest() -> str", find_richest}, {NULL, NULL}'''
 FRAGMENTS = '''#include <raftcs_call.h>
 #include <stdio.h>

@@ -36,7 +36,7 @@ struct Hooks : SessionView {
       self.shortest_first_row = std::min(self.shortest_first_row, row.len);
     const size_t bytes = self.row_bytes[txn->method];
     if (bytes == 0) return RAFTCS_OK;
-    return Rig::put(txn, V(std::to_string(txn->session)), V(std::string(bytes, 'x')));
+    return Rig::put(txn, V(std::to_string(raftcs_session(txn))), V(std::string(bytes, 'x')));
   }
 
   void apply(const std::vector<rsm::Op>& entry) {

@@ -14,6 +14,7 @@ use std::any::type_name;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::mem::size_of;
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe, Location};
 use std::ptr::null_mut;
 use std::rc::Rc;
@@ -91,10 +92,6 @@ impl Transaction {
 pub struct Context {
     /// Rises with each transaction, also across restores; 0 in a query.
     pub index: u64,
-    /// Of the caller, or the one that starts or ends; 0 in a timer. A service that stores it must
-    /// declare `ON_SESSION_END`. Otherwise a client may silently renew a lost session under a new
-    /// number.
-    pub session: u64,
     /// Cluster time, not the time of day.
     pub now_ms: i64,
     /// The name of the caller's key; empty without keys, and in a timer.
@@ -110,6 +107,26 @@ pub fn whole_ms(span: Duration) -> i64 {
 }
 
 impl Context {
+    /// The caller's session, or the one that starts or ends; 0 in a timer. Once a command has read
+    /// it, the caller's client does not replace that session silently.
+    ///
+    /// This fails the call if a gateway vouches for the user and the service has no session hook:
+    /// use [`user`](Context::user) there.
+    #[track_caller]
+    pub fn session(&self) -> u64 {
+        // This is raftcs_session, which is inline and so has no symbol.
+        let txn = self.transaction.raw();
+        unsafe {
+            if (*txn).struct_size as usize >= size_of::<Txn>() {
+                if !(*txn).session_error.is_null() {
+                    self.transaction.fail(text_of((*txn).session_error));
+                }
+                (*txn).relies_on_session = 1;
+            }
+            (*txn).unchecked_session
+        }
+    }
+
     /// The session's capabilities. Outside
     /// [`ON_SESSION_START`](super::TableService::ON_SESSION_START), this fails the call.
     #[track_caller]
@@ -222,7 +239,6 @@ pub(super) unsafe fn run(
     }));
     let mut context = Context {
         index: (*txn).index,
-        session: (*txn).session,
         now_ms: (*txn).now_ms,
         caller: text_of((*txn).caller),
         user: text_of((*txn).user),

@@ -68,7 +68,7 @@ pub struct Txn {
     pub host: *mut c_void,
     pub context: *const c_void,
     pub index: u64,
-    pub session: u64,
+    pub unchecked_session: u64,
     pub now_ms: i64,
     pub caller: *const c_char,
     pub argument_count: usize,
@@ -98,6 +98,8 @@ pub struct Txn {
     pub schedule: unsafe extern "C" fn(*mut Txn, Buffer, usize, i32, i64, Buffer, usize) -> i32,
     pub schedule_value: *const c_void,
     pub capabilities: Packed,
+    pub session_error: *const c_char,
+    pub relies_on_session: u64,
 }
 
 #[repr(C)]

@@ -75,7 +75,7 @@ static raftcs_status_t misbehave(raftcs_txn_t* txn) {
 
 static raftcs_status_t remind(raftcs_txn_t* txn) {
   char session[24];
-  snprintf(session, sizeof session, "%" PRIu64, txn->session);
+  snprintf(session, sizeof session, "%" PRIu64, raftcs_session(txn));
   raftcs_set_timer(txn, session, RAFTCS_TIMER_AFTER, raftcs_get_int(raftcs_arguments(txn), "ms"));
   raftcs_set_timer(txn, "cancelled", RAFTCS_TIMER_AT, (int64_t)time(NULL) * 1000);
   return raftcs_cancel_timer(txn, "cancelled");

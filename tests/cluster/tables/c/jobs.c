@@ -22,7 +22,7 @@ static raftcs_status_t remove_job(raftcs_txn_t* txn) {
 }
 
 static raftcs_status_t whoami(raftcs_txn_t* txn) {
-  return raftcs_set_uint(raftcs_result(txn), NULL, txn->session);
+  return raftcs_set_uint(raftcs_result(txn), NULL, raftcs_session(txn));
 }
 
 #if JOBS_VERSION == 2

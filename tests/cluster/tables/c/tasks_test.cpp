@@ -83,6 +83,24 @@ TEST_F(Tasks, AreNotForQueriesOrClients) {
   EXPECT_NE(raftcs_call_status(service_.prepare("ship").get()), RAFTCS_OK);
 }
 
+TEST(Session, CannotBeReadByUsersWhoShareIt) {
+  Service service({"rows: str -> int"});
+  uint64_t seen = 0, is_relied_on = 0;
+  const auto read = [&](Txn txn) {
+    seen = raftcs_session(txn);
+    is_relied_on = txn->relies_on_session;
+  };
+  ASSERT_EQ(raftcs_harness_use_session(service.harness(), 4, "gateway", nullptr), RAFTCS_OK);
+  EXPECT_EQ(service.command(read), "");
+  EXPECT_EQ(seen, 4u);
+  EXPECT_EQ(is_relied_on, 1u);
+  ASSERT_EQ(raftcs_harness_use_user(service.harness(), "bob", nullptr), RAFTCS_OK);
+  EXPECT_EQ(service.command([](Txn) {}), "");
+  EXPECT_TRUE(has(service.command(read), "share it"));
+  EXPECT_TRUE(has(service.query(read), "share it"));
+  EXPECT_EQ(seen, 0u);
+}
+
 TEST(Capabilities, AreAMapInTheStartHook) {
   Service service({"rows: str -> int"}, {"session_start"});
   std::string seen;

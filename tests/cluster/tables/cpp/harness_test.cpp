@@ -169,6 +169,27 @@ void skips_unreadable_rows_of_a_renamed_table() {
   CHECK(leases.take_messages().size() == 3);  // the enum and two hooks
 }
 
+struct Logins {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.logins"};
+  raftcs::Table<uint64_t, std::string> names;
+  RAFTCS_TABLES(names)
+
+  void login(raftcs::Context& ctx, const std::string& name) { names.put(ctx.session(), name); }
+  std::string who(const raftcs::Context& ctx) const { return names.at(ctx.session); }
+  static constexpr std::tuple kMethods{raftcs::Method<&Logins::login>("login", "name"),
+                                       raftcs::Method<&Logins::who>("who")};
+};
+
+void hides_a_session_that_users_share() {
+  raftcs::Harness<Logins> logins;
+  logins.call<&Logins::login>("Ann");
+  CHECK(logins.call<&Logins::who>() == "Ann");
+  logins.use_user("bob");
+  const auto failure = thrown<raftcs::Error>([&] { logins.call<&Logins::who>(); });
+  CHECK(failure && failure->status() == RAFTCS_ERR_PLUGIN_FAILED);
+  CHECK(thrown<raftcs::Error>([&] { logins.call<&Logins::login>("Bob"); }).has_value());
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -184,6 +205,7 @@ int main(int argc, char** argv) {
     converts_exactly();
     runs_timers_hooks_and_deployments();
     skips_unreadable_rows_of_a_renamed_table();
+    hides_a_session_that_users_share();
     keeps_the_idioms();
     keeps_references_valid();
     treats_a_copy_as_an_optional();

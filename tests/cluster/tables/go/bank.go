@@ -122,7 +122,7 @@ func newBank[A any](version int, account func(int, string) A, centsOf func(*A) *
 		return none{}, errors.New(a.How)
 	})
 	service.TableCommand(s, "remind", func(tx tx, a struct{ Ms int64 }) (none, error) {
-		tx.AfterMs(a.Ms, fmt.Sprint(tx.Session))
+		tx.AfterMs(a.Ms, fmt.Sprint(tx.SessionID()))
 		tx.At(time.Now(), "cancelled")
 		tx.Cancel("cancelled")
 		return none{}, nil

@@ -180,10 +180,19 @@ func TestAMistakeFailsOnlyItsCall(t *testing.T) {
 	s.do(func(tx tx) { equal(t, s.prices.Len(tx)+s.notes.Len(tx)+len(s.harness.Pushes()), 0) })
 }
 
+func TestUsersCannotReadASharedSession(t *testing.T) {
+	s := newScript().open(t)
+	must(0, s.harness.UseSession(4, "gateway"))
+	s.do(func(tx tx) { equal(t, tx.SessionID(), uint64(4)) })
+	must(0, s.harness.UseUser("bob"))
+	s.do(func(tx tx) { equal(t, tx.User, "bob") })
+	failed(t, s.try(s.command, func(tx tx) error { tx.SessionID(); return nil }), "share it")
+}
+
 func TestTimersHooksAndPushes(t *testing.T) {
 	s := newScript()
 	report := func(tx tx, name string) error {
-		tx.Push(9, name, fmt.Sprint(tx.Session, tx.Caller), time.Duration(tx.NowMs)*time.Millisecond)
+		tx.Push(9, name, fmt.Sprint(tx.SessionID(), tx.Caller), time.Duration(tx.NowMs)*time.Millisecond)
 		return nil
 	}
 	s.OnTimer = report

@@ -58,7 +58,7 @@ func firstJobs() *jobService {
 		return none{}, nil
 	})
 	s.whoami = service.TableQuery(s.TableService, "whoami",
-		func(tx tx, _ none) (int, error) { return int(tx.Session), nil })
+		func(tx tx, _ none) (int, error) { return int(tx.SessionID()), nil })
 	return s
 }
 

@@ -66,7 +66,7 @@ func TestUnexportedFieldsInJSONWarn(t *testing.T) {
 	f.holds("1:map[user:map[Name:ann]]")
 
 	find := service.TableCommand(s.TableService, "find", func(tx tx, given args) ([]any, error) {
-		tx.Push(tx.Session, "found", map[string]any{"user": ann})
+		tx.Push(tx.SessionID(), "found", map[string]any{"user": ann})
 		return []any{ann, given.Filter}, nil
 	})
 	s.open(t)

@@ -80,7 +80,7 @@ macro_rules! bank {
             }
 
             fn remind(&mut self, ctx: &mut Context, ms: u64) -> Answer {
-                ctx.after(Duration::from_millis(ms), &ctx.session.to_string());
+                ctx.after(Duration::from_millis(ms), &ctx.session().to_string());
                 ctx.at(SystemTime::now(), "cancelled");
                 ctx.cancel("cancelled");
                 Ok(())

@@ -1,6 +1,7 @@
 //! Tables, hooks, types and mistakes, in a harness.
 
 use crate::bank::{first, second};
+use crate::jobs::{Jobs, JobsClient};
 use crate::runner::{assert_fails, assert_panics};
 use raftcs::service::{Service, WRONG_ARGUMENTS};
 use raftcs::tables::internal::Declared;
@@ -15,6 +16,7 @@ crate::tests![
     a_failure_discards_the_writes_of_its_call,
     timers_and_sessions_run_hooks,
     a_method_learns_its_user,
+    users_cannot_read_a_shared_session,
     a_push_to_an_unknown_session_succeeds,
     a_deployment_renames_and_adds_fields,
     a_renamed_table_skips_unreadable_rows,
@@ -81,7 +83,7 @@ impl Words {
 
     fn greet(&mut self, ctx: &Context, sign: &str) -> Answer {
         if !ctx.caller.is_empty() {
-            self.counts.insert(&format!("{sign}{}", ctx.caller), &(ctx.session as i64));
+            self.counts.insert(&format!("{sign}{}", ctx.caller), &(ctx.session() as i64));
         }
         Ok(())
     }
@@ -204,6 +206,16 @@ fn a_method_learns_its_user() -> Result<()> {
     harness.use_session(5, "gateway")?;
     harness.use_user("bob")?;
     assert_eq!(words.who()?, "gateway bob");
+    Ok(())
+}
+
+fn users_cannot_read_a_shared_session() -> Result<()> {
+    let harness = Harness::new::<Jobs>()?;
+    let jobs = JobsClient::new(&harness);
+    harness.use_session(5, "gateway")?;
+    assert_eq!(jobs.whoami()?, 5);
+    harness.use_user("bob")?;
+    assert_fails(jobs.whoami(), "share it");
     Ok(())
 }
 

@@ -61,7 +61,7 @@ macro_rules! first_methods {
             }
 
             fn whoami(&self, ctx: &Context) -> Answer<i64> {
-                Ok(ctx.session as i64)
+                Ok(ctx.session() as i64)
             }
         }
     )*};

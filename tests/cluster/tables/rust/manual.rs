@@ -19,8 +19,6 @@ raftcs::table_service! {
 
 impl TableService for Seats {
     const ID: &'static str = "org.example.theatre.seats";
-    // A service that stores ctx.session declares this hook.
-    const ON_SESSION_END: SessionHook<Self> = Some(|_, _| Ok(()));
 }
 
 impl Seats {
@@ -28,7 +26,7 @@ impl Seats {
         if self.held.contains_key(&seat) {
             return Err(Refused(1, "taken".into()).into());
         }
-        self.held.insert(&seat, &Holder { who, session: ctx.session, is_paid: false });
+        self.held.insert(&seat, &Holder { who, session: ctx.session(), is_paid: false });
         ctx.schedule(time, Self::expire, (seat.clone(),), Some(&seat));
         Ok(())
     }

@@ -339,6 +339,10 @@ class Declarer {
         !PlainStruct<T> || ListsAllMembers<T> || AllowsUnstoredMembers<T> || std::is_empty_v<T>,
         "this struct has a member that RAFTCS_FIELDS omits, so its value would be lost. "
         "List it, or declare `static constexpr bool kHasUnstoredMembers = true;`");
+    if constexpr (!PlainStruct<T> && !AllowsUnstoredMembers<T>)
+      static_assert(
+          std::is_void_v<decltype(T::raftcs_list_each_member_or_declare_kHasUnstoredMembers()(
+              std::declval<T&>()))>);
     using Members = decltype(std::declval<const T&>().raftcs_fields());
     Fields fields(T::raftcs_field_names(),
                   {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});

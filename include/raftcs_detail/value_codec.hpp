@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "member_check.hpp"
 #include "text.hpp"
 #include "utf8.hpp"
 #include "value_parser.hpp"
@@ -32,7 +33,8 @@
 #define RAFTCS_FIELDS(...)                                                        \
   static constexpr std::string_view raftcs_field_names() { return #__VA_ARGS__; } \
   auto raftcs_fields() { return std::tie(__VA_ARGS__); }                          \
-  auto raftcs_fields() const { return std::tie(__VA_ARGS__); }
+  auto raftcs_fields() const { return std::tie(__VA_ARGS__); }                    \
+  RAFTCS_MEMBER_CHECK(__VA_ARGS__)
 
 namespace raftcs {
 

@@ -230,7 +230,8 @@ static inline void raftcs_rely_on_session(raftcs_txn_t* txn) {
  * session, and by default does not replace it.
  *
  * Fails the call and returns 0 if the session does not identify the caller. Without session hooks,
- * the users for whom a caller vouches share sessions, so only `user` identifies them. */
+ * the users for whom a caller vouches share sessions, so only `user` identifies them. A query that
+ * a client sends to a follower has no session. */
 static inline uint64_t raftcs_session(raftcs_txn_t* txn) {
   const char* const reason = raftcs_session_error(txn);
   if (reason != NULL) {

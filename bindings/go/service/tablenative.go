@@ -265,8 +265,8 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 // SessionID returns the caller's session, or the one that starts or ends; 0 in a task and in
 // OnTimer. Once a command has read it, the caller's client does not replace that session silently.
 //
-// It fails the call if a gateway vouches for the user and the service has no session hook: use
-// User there.
+// It fails the call if a gateway vouches for the user and the service has no session hook, and in
+// a query that a client has sent to a follower: use User there.
 func (tx *Tx) SessionID() uint64 {
 	txn := tx.check()
 	if txn.ignores_caller != 0 {

@@ -238,10 +238,8 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   batch.cluster_level = view_.cluster_level;
   batch.limits = service->limits;
   batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs + service->clock_offset_ms;
-  // On a follower, queries travel outside of their session.
   const tables::Call call{
-      tables::Call::Kind::query,
-      view_.is_serving ? service->aliases.in_service(query.session) : SessionNum(),
+      tables::Call::Kind::query, service->aliases.in_service(query.session),
       grant != nullptr ? Bytes::borrow(grant->name.data(), grant->name.size()) : Bytes(),
       Bytes::borrow(query.payload.data(), query.payload.size())};
   const Mono began = now, until = std::min(query.deadline, now + code->timeout_ns());

@@ -19,6 +19,10 @@ constexpr size_t kLoggedRefusalBytesMax = 2000;
 constexpr char kSharedSessionReason[] =
     "ctx.session cannot be read, because the users of a gateway share it. Identify the user by "
     "ctx.user, or declare a session hook, so that each token gets a session of its own";
+constexpr char kUnknownSessionReason[] =
+    "ctx.session cannot be read, because this query runs outside of its session, as on a follower. "
+    "Identify the user by ctx.user, make the method a command, or use a client that reads at the "
+    "leader";
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -210,7 +214,10 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.now_ms = batch.now.cluster_ms;
   txn.caller = caller.c_str();
   txn.user = user.empty() ? txn.caller : user.c_str();
-  if (!user.empty() && !definition_.has_hooks()) txn.session_error = kSharedSessionReason;
+  if (!user.empty() && !definition_.has_hooks())
+    txn.session_error = kSharedSessionReason;
+  else if (method.kind == Method::Kind::query && session == 0)
+    txn.session_error = kUnknownSessionReason;
   if (!capabilities.empty()) txn.capabilities = {capabilities.data(), capabilities.size()};
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();

@@ -110,8 +110,8 @@ impl Context {
     /// The caller's session, or the one that starts or ends; 0 in a timer. Once a command has read
     /// it, the caller's client does not replace that session silently.
     ///
-    /// This fails the call if a gateway vouches for the user and the service has no session hook:
-    /// use [`user`](Context::user) there.
+    /// This fails the call if a gateway vouches for the user and the service has no session hook,
+    /// and in a query that a client has sent to a follower: use [`user`](Context::user) there.
     #[track_caller]
     pub fn session(&self) -> u64 {
         // This is raftcs_session, which is inline and so has no symbol.

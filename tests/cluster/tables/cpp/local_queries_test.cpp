@@ -216,6 +216,27 @@ void test_readers_under_writes(raftcs::TestCluster& cluster, std::vector<raftcs:
   WAIT_UNTIL(write(), busy == 0);
 }
 
+// The event loop of a follower does not know whose query it runs, and the caller's thread does.
+void test_sessions(std::vector<raftcs::Client>& clients) {
+  size_t failures = 0;
+  for (raftcs::Client& client : clients) {
+    const raftcs::Proxy<Pair> pair(client);
+    const uint64_t session = std::get<0>(pair.call<&Pair::mark>());
+    const auto is_right = [&](const auto& ask) {
+      try {
+        CHECK(std::get<0>(ask()) == session);
+        return true;
+      } catch (const raftcs::Error& error) {
+        CHECK(contains(error.text(), "ctx.session cannot be read"));
+        return false;
+      }
+    };
+    WAIT_UNTIL(is_right([&] { return pair.call<&Pair::context>(); }));
+    if (!is_right([&] { return pair.watch<&Pair::context>().next(); })) ++failures;
+  }
+  CHECK(failures != 0);
+}
+
 void test_deposed_leader(raftcs::TestCluster& cluster, std::vector<raftcs::Client>& clients) {
   const uint32_t old = leader_of(cluster), next = (old + 1) % 3;
   const std::string target = R"({"to":)" + std::to_string(cluster[next].info().id) + "}";
@@ -297,6 +318,7 @@ int main() try {
   std::vector<raftcs::Client> clients;
   for (uint32_t i = 0; i < 3; ++i) clients.push_back(cluster[i].client());
   for (raftcs::Client& client : clients) raftcs::Proxy<Pair>(client).call<&Pair::moves>();
+  test_sessions(clients);
   test_readers_under_writes(cluster, clients);
   test_deposed_leader(cluster, clients);
   test_lonely_leader(cluster, clients);

@@ -176,7 +176,7 @@ RAFTCS_INLINE int32_t raftcs_exists(raftcs_value_t* value, const char* name) {
   return value != NULL ? RAFTCS_FUNCTIONS_OF(value)->exists(value, name) : 0;
 }
 RAFTCS_INLINE int32_t raftcs_get_kind(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_kind(value, name) : 0;
+  return value != NULL ? RAFTCS_FUNCTIONS_OF(value)->get_kind(value, name) : RAFTCS_KIND_ABSENT;
 }
 RAFTCS_INLINE int32_t raftcs_get_bool(raftcs_value_t* value, const char* name) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_bool(value, name) : 0;
@@ -273,7 +273,7 @@ RAFTCS_INLINE raftcs_value_t* raftcs_copy(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->copy(value) : NULL;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_erase(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->erase(value) : RAFTCS_ERR_BAD_HANDLE;
+  return value != NULL ? RAFTCS_FUNCTIONS_OF(value)->erase(value) : RAFTCS_ERR_NOT_FOUND;
 }
 RAFTCS_INLINE void raftcs_release(raftcs_value_t* value) {
   if (value != NULL) RAFTCS_FUNCTIONS_OF(value)->release(value);
@@ -297,7 +297,11 @@ RAFTCS_INLINE raftcs_value_t* raftcs_at_nil(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_nil(value) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
+  raftcs_value_t* row = RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
+  /* Unlike raftcs_exists, this tells a missing row from one that is nil. */
+  if (raftcs_get_kind(row, NULL) != RAFTCS_KIND_ABSENT) return row;
+  raftcs_release(row);
+  return NULL;
 }
 
 /* If the library lacks these entries, looking up an impossible field fails with that text. */

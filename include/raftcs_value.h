@@ -25,8 +25,9 @@
  *   MALFORMED         a reply lacks a field or has another type, because the service has changed
  *   RESOURCE_LIMIT    the handles and strings of one call take more than 1 GiB, or the strings that
  *                     a method has read in scans more than 64 MiB: see RAFTCS_SCAN_TRANSIENT
- *   BAD_HANDLE        the handle is NULL, which only raftcs_exists and raftcs_release accept. That
- *                     fails a method. In a client there is no call to keep this error
+ *   BAD_HANDLE        the handle is NULL, which only raftcs_exists, raftcs_get_kind, raftcs_erase
+ *                     and raftcs_release accept, as a missing row. That fails a method. In a client
+ *                     there is no call to keep this error
  *
  * Lifetime
  *   Handles and strings belong to the call, and are never freed by the caller. In a method they are
@@ -227,14 +228,12 @@ RAFTCS_API raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag);
 /* Selects the rows in which the next field of the index, which is optional, is absent. */
 RAFTCS_API raftcs_value_t* raftcs_at_nil(raftcs_value_t* value);
 /* Returns the row that a selection with all fields of a unique index has now, as if you had looked
- * up its key in the table. If there is none, or a field is nil, raftcs_exists returns 0 for the
- * handle, and it cannot be set. INVALID_ARGUMENT: `value` is not such a selection.
- *
- * The handle is never NULL. A call that would succeed fails if it has never examined the handle of
- * a lookup that matched nothing. Write:
+ * up its key in the table. Returns NULL if there is none, if a field is nil, and after an error.
+ * Reading or writing NULL fails the call, but as a bound of a scan it means no bound.
+ * INVALID_ARGUMENT: `value` is not such a selection.
  *
  *     raftcs_value_t* user = raftcs_find(raftcs_at_str(by_token, token));
- *     if (!raftcs_exists(user, NULL)) return raftcs_refuse(txn, 1, "unknown token"); */
+ *     if (user == NULL) return raftcs_refuse(txn, 1, "unknown token"); */
 RAFTCS_API raftcs_value_t* raftcs_find(raftcs_value_t* value);
 
 #ifdef __cplusplus

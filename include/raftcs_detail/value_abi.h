@@ -51,6 +51,7 @@ typedef struct raftcs_value_functions {
   void (*report_null_handle)(void);
   raftcs_value_t* (*at_bool)(raftcs_value_t*, int32_t);
   raftcs_value_t* (*at_nil)(raftcs_value_t*);
+  /* Without a match, this gives the handle of an absent row. */
   raftcs_value_t* (*find)(raftcs_value_t*);
   /* Check struct_size before you call these. */
   uint64_t (*field_count)(raftcs_value_t*);

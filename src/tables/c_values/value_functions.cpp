@@ -377,8 +377,11 @@ int32_t next_item(raftcs_value_t* handle) noexcept {
 void report_null_handle() noexcept {
   Pool* pool = Pool::of_running_method;
   if (pool == nullptr) return;
-  run(handle_of(pool->unusable()),
-      [](Value*) { return Status(RAFTCS_ERR_BAD_HANDLE, "it has passed NULL as a handle"); });
+  run(handle_of(pool->unusable()), [](Value*) {
+    return Status(RAFTCS_ERR_BAD_HANDLE,
+                  "it has passed NULL as a handle. raftcs_find returns NULL if no row matches, so "
+                  "test its result");
+  });
 }
 
 }  // namespace

@@ -8,34 +8,20 @@
 namespace raftcs::tables::values {
 namespace {
 
-// What raftcs_find gives instead of a row. It has no key, so writing cannot create the row.
+// What `find` gives instead of a row; raftcs_find turns it into NULL. It has no key, so writing
+// cannot create the row.
 class UnfoundRow final : public Root {
  public:
-  UnfoundRow(std::string selection, uint64_t* unexamined_count)
-      : Root(""), selection_(std::move(selection)), unexamined_count_(unexamined_count) {
-    ++*unexamined_count_;
-  }
+  explicit UnfoundRow(std::string selection) : Root(""), selection_(std::move(selection)) {}
 
   std::string label() const override { return selection_; }
   Status begin_write(const Field*) override {
     return {RAFTCS_ERR_NOT_FOUND, selection_ + " does not exist; add a row through its table"};
   }
-  Status load() override {  // every read of a handle begins with this
-    note_examined();
-    return Status::ok();
-  }
-  Result<bool> erase() override {
-    note_examined();
-    return false;
-  }
+  Result<bool> erase() override { return false; }
 
  private:
-  void note_examined() {
-    if (unexamined_count_ != nullptr) --*std::exchange(unexamined_count_, nullptr);
-  }
-
   const std::string selection_;
-  uint64_t* unexamined_count_;  // null once this row no longer counts
 };
 
 }  // namespace
@@ -82,8 +68,7 @@ class IndexValues::Selection final : public Root {
     RCS_ASSIGN(row, owner_.rows_.find_unique(owner_.number_, value->key));
     if (row != nullptr) return row;
     Value* unfound =
-        owner_.pool_.make_root(&owner_.rows_.table().row,
-                               std::make_unique<UnfoundRow>(label(), &owner_.unexamined_finds_));
+        owner_.pool_.make_root(&owner_.rows_.table().row, std::make_unique<UnfoundRow>(label()));
     unfound->key = value->key;            // so that errors describe it as a row
     owner_.pool_.copies.insert(unfound);  // so that raftcs_release frees it
     return unfound;
@@ -130,13 +115,6 @@ IndexValues::IndexValues(Pool& pool, TableValues& rows, const TableIndex& index,
     : pool_(pool), rows_(rows), index_(index), number_(number) {
   rows_.open_index(index);
   handle_ = select({});
-}
-
-Status IndexValues::check_finds() const {
-  if (unexamined_finds_ == 0) return Status::ok();
-  return {RAFTCS_ERR_BAD_STATE, "raftcs_find matched no row in index '" + index_.name +
-                                    "', and the method never examined its handle, which is never "
-                                    "NULL. Test it with raftcs_exists"};
 }
 
 Status IndexValues::add(const Scalar& scalar, Fields* fields) const {

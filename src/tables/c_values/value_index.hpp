@@ -16,8 +16,6 @@ class IndexValues {
   IndexValues(const IndexValues&) = delete;
 
   Value* handle() const { return handle_; }
-  // Fails if the method has never examined the handle of a raftcs_find that matched nothing.
-  Status check_finds() const;
 
  private:
   class Selection;
@@ -38,7 +36,6 @@ class IndexValues {
   const TableIndex& index_;
   const uint32_t number_;
   Value* handle_ = nullptr;
-  uint64_t unexamined_finds_ = 0;
   std::map<std::string_view, Selection*> selections_;  // by their packed fields
 };
 

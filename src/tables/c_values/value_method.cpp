@@ -160,7 +160,6 @@ raftcs_status_t MethodValues::schedule(raftcs_value_t* task, const char* name, i
 }
 
 Status MethodValues::store(bool has_replied) {
-  for (const auto& [number, index] : indexes_) RCS_TRY(index.check_finds());
   for (auto& [index, table] : tables_) RCS_TRY(table.store_changes());
   if (has_replied && result_ != nullptr)
     return {RAFTCS_ERR_BAD_STATE, "it has used both raftcs_result and txn->reply; use one of them"};

@@ -52,23 +52,26 @@ TEST_F(Indexes, ALookupGivesTheHandleOfTheTable) {
   });
 }
 
-TEST_F(Indexes, AFindThatMatchedNothingMustBeExamined) {
-  const std::string reason = service_.command([](Txn txn) {
-    if (named(txn, "nobody") != nullptr) raftcs_set_int(row(txn, "t", 1), "n", 0);
-  });
-  EXPECT_TRUE(has(reason, "raftcs_exists")) << reason;
-  EXPECT_TRUE(has(service_.command([](Txn txn) {
-    raftcs_release(named(txn, "nobody"));
-    Value other = named(txn, "other");
-    raftcs_exists(other, nullptr);
-    raftcs_exists(other, nullptr);
-  }),
-                  "raftcs_exists"));
+TEST_F(Indexes, AFindThatMatchesNothingGivesNull) {
   run([](Txn txn) {
-    EXPECT_EQ(raftcs_get_int(row(txn, "t", 1), "n"), 9);
-    named(txn, "ann");
+    Value ann = named(txn, "ann"), nobody = named(txn, "nobody");
+    EXPECT_TRUE(raftcs_exists(ann, nullptr) != 0 || raftcs_exists(nobody, nullptr) != 0);
+    EXPECT_EQ(nobody, nullptr);
+  });
+  run([](Txn txn) {
     EXPECT_EQ(raftcs_erase(named(txn, "a")), RAFTCS_ERR_NOT_FOUND);
     EXPECT_EQ(raftcs_get_kind(named(txn, "b"), nullptr), RAFTCS_KIND_ABSENT);
+  });
+}
+
+// The header of 0.10 returns the result of this entry.
+TEST_F(Indexes, ACompiledPluginKeepsTheHandleOfAFindWithoutAMatch) {
+  run([](Txn txn) {
+    Value selection = raftcs_at_str(raftcs_index(txn, "by_name"), "nobody");
+    const auto find = RAFTCS_FUNCTIONS_OF(selection)->find;
+    EXPECT_NE(find(selection), nullptr);
+    EXPECT_EQ(raftcs_exists(find(selection), nullptr), 0);
+    EXPECT_EQ(raftcs_erase(find(selection)), RAFTCS_ERR_NOT_FOUND);
   });
 }
 
@@ -136,10 +139,9 @@ TEST_F(Indexes, AMistakeFailsTheCallAndSaysWhy) {
       {"is not unique", [](Txn, Value by_n) { raftcs_find(raftcs_at_int(by_n, 9)); }},
       {"must have the fields", [](Txn txn, Value) { raftcs_find(raftcs_index(txn, "by_name")); }},
       {"unique index, not t[1]", [](Txn txn, Value) { raftcs_find(row(txn, "t", 1)); }},
-      {"by_name[\"z\"] does not exist; test",
-       [](Txn txn, Value) { raftcs_get_int(named(txn, "z"), "n"); }},
-      {"does not exist; test", [](Txn txn, Value) { raftcs_key(named(txn, "z")); }},
-      {"through its table", [](Txn txn, Value) { raftcs_set_int(named(txn, "z"), "n", 1); }},
+      {"NULL as a handle", [](Txn txn, Value) { raftcs_get_int(named(txn, "z"), "n"); }},
+      {"NULL as a handle", [](Txn txn, Value) { raftcs_key(named(txn, "z")); }},
+      {"NULL as a handle", [](Txn txn, Value) { raftcs_set_int(named(txn, "z"), "n", 1); }},
       {"a selection of index 'by_n', not t[1]",
        [](Txn txn, Value by_n) { raftcs_scan_range(by_n, row(txn, "t", 1), nullptr, 0); }},
       {"give a start",

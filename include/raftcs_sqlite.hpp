@@ -2,7 +2,7 @@
 //
 //   class Shop : public raftcs_sm::FilesMachine {
 //    public:
-//     void begin() override { db_.emplace(files()); }
+//     void begin() override { db_.emplace(files(), raftcs_sm::Sqlite::Revision::kThird); }
 //     void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
 //       const std::string refused = db_->run(command, [&] {
 //         db_->exec("create table if not exists orders (item)");
@@ -64,12 +64,15 @@ class Sqlite {
     // A refused PRAGMA has no effect, no statement stays compiled for defer_foreign_keys, LIKE is
     // allowed in indexes and generated columns, and the padding of short keys is zero.
     kSecond,
+    // 'now' is the time of day, instead of cluster time, which starts near 1970. A statement that
+    // uses it is refused while the service lacks RAFTCS_SM_TIME_OF_DAY.
+    kThird,
   };
 
+  Sqlite(const Files& files, Revision revision) : Sqlite(files, "main.db", 8'000, {}, revision) {}
   // `opened` is called with each connection, to add functions to it.
-  explicit Sqlite(const Files& files, const char* name = "main.db", int cache_kib = 8'000,
-                  const std::function<void(Sqlite&)>& opened = {},
-                  Revision revision = Revision::kFirst)
+  Sqlite(const Files& files, const char* name, int cache_kib,
+         const std::function<void(Sqlite&)>& opened, Revision revision)
       : files_(files.c()),
         name_(name),
         cache_kib_(cache_kib),
@@ -81,6 +84,16 @@ class Sqlite {
       close();
       throw;
     }
+  }
+  // No default is right for both a new plugin and the log of an existing one.
+  template <bool kNamesRevision = false>
+  explicit Sqlite(const Files& files, const char* = nullptr, int = 0,
+                  const std::function<void(Sqlite&)>& = {})
+      : Sqlite(files, Revision::kFirst) {
+    static_assert(kNamesRevision,
+                  "name a Sqlite::Revision as the last argument. An existing plugin has used "
+                  "Revision::kFirst here: name that, and keep any call of use_revision(), so that "
+                  "its log replays as before. A new plugin names Revision::kThird");
   }
   ~Sqlite() { close(); }
   Sqlite(const Sqlite&) = delete;
@@ -118,7 +131,7 @@ class Sqlite {
   }
   template <class F>
   void transaction(const Query& query, F&& f) {
-    set_time(query.time_ns / 1'000'000);
+    set_time_of(query);
     set_seed(static_cast<uint64_t>(query.time_ns));
     follow_statistics();
     within(begin_read_, rollback_, f);
@@ -159,7 +172,7 @@ class Sqlite {
   template <class F>
   void hold(const Query& query, F&& f) {
     const SqliteUtcScope utc;
-    set_time(query.time_ns / 1'000'000);
+    set_time_of(query);
     set_seed(static_cast<uint64_t>(query.time_ns));
     if (sqlite3_get_autocommit(db_) != 0) {
       is_query_ = true;
@@ -169,6 +182,7 @@ class Sqlite {
     }
     try {
       f();
+      refuse_missed_time();
     } catch (...) {
       has_ended_ = sqlite3_get_autocommit(db_) != 0;
       must_renew_ = true;
@@ -321,6 +335,7 @@ class Sqlite {
     if (has_last_row_) {
       throw Refused(SQLITE_CONSTRAINT_ROWID, "9223372036854775807 is reserved as a row number");
     }
+    if (kind == SQLITE_DONE || kind == SQLITE_CONSTRAINT) refuse_missed_time();
     if (kind == SQLITE_OK || kind == SQLITE_ROW || kind == SQLITE_DONE) return;
     std::string text = db_ == nullptr ? sqlite3_errstr(code) : sqlite3_errmsg(db_);
     if (kind == SQLITE_AUTH && !denied_.empty()) text = std::exchange(denied_, {});
@@ -461,14 +476,27 @@ class Sqlite {
     statistics_at_ = files_.last_change();
     return hash;
   }
+  template <class Call>
+  void set_time_of(const Call& call) {
+    if (revision_ < Revision::kThird) return set_time(call.time_ns / 1'000'000);
+    files_.set_time(call.unix_time_ms != 0 ? std::optional(call.unix_time_ms) : std::nullopt);
+  }
+  // The statement may have stored NULL, so this refuses the rest of the transaction too.
+  void refuse_missed_time() {
+    if (!files_.has_missed_time() || sqlite3_get_autocommit(db_) != 0) return;
+    throw Refused(SQLITE_ERROR,
+                  "'now' is unknown, because this service has no time of day. Give its type the "
+                  "flag RAFTCS_SM_TIME_OF_DAY, and run 'raftcs service upgrade'");
+  }
   void set_time_and_seed(const Command& command) {
     // Commands may share an index. They then arrive in order, with no snapshot between them.
     same_index_ = command.index == index_ ? same_index_ + 1 : 0;
     index_ = command.index;
-    set_time(command.time_ns / 1'000'000);
+    set_time_of(command);
     set_seed(command.index ^ mixed(static_cast<uint64_t>(command.time_ns) + same_index_));
   }
   void start(sqlite3_stmt* begin) {
+    files_.forget_missed_time();
     control(begin);
     limit_growth();
     forget_changes();
@@ -490,6 +518,7 @@ class Sqlite {
     try {
       start(begin);
       f();
+      refuse_missed_time();
       const int64_t total = sqlite3_total_changes64(db_);
       if (is_query_) note_rollback();
       control(end);

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -40,7 +41,10 @@ class SqliteFiles {
   SqliteFiles& operator=(const SqliteFiles&) = delete;
 
   const char* name() const { return name_.c_str(); }
-  void set_time(int64_t ms_since_1970) { now_ms_ = ms_since_1970; }
+  // Without a time, SQLite takes 'now' as NULL, and has_missed_time() reports that.
+  void set_time(std::optional<int64_t> ms_since_1970) { now_ms_ = ms_since_1970; }
+  bool has_missed_time() const { return has_missed_time_; }
+  void forget_missed_time() { has_missed_time_ = false; }
   // The change counter at the start of the running transaction. Each writing transaction raises it.
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
@@ -282,12 +286,17 @@ class SqliteFiles {
     };
     vfs->xSleep = [](sqlite3_vfs*, int us) { return us; };
     vfs->xCurrentTimeInt64 = [](sqlite3_vfs* v, sqlite3_int64* out) {
-      *out = kUnixEpochMs + owner_of(v).now_ms_;
-      return SQLITE_OK;
+      SqliteFiles& files = owner_of(v);
+      *out = kUnixEpochMs + files.now_ms_.value_or(0);
+      if (files.now_ms_) return SQLITE_OK;
+      files.has_missed_time_ = true;
+      return SQLITE_ERROR;
     };
     vfs->xCurrentTime = [](sqlite3_vfs* v, double* out) {
-      *out = static_cast<double>(kUnixEpochMs + owner_of(v).now_ms_) / kMsPerDay;
-      return SQLITE_OK;
+      sqlite3_int64 ms = 0;
+      const int code = v->xCurrentTimeInt64(v, &ms);
+      *out = static_cast<double>(ms) / kMsPerDay;
+      return code;
     };
     vfs->xGetLastError = [](sqlite3_vfs*, int, char*) { return 0; };
   }
@@ -295,7 +304,8 @@ class SqliteFiles {
   const raftcs_files_t* const files_;
   const std::string name_;
   sqlite3_vfs vfs_{};
-  sqlite3_int64 now_ms_ = 0;
+  std::optional<int64_t> now_ms_ = 0;
+  bool has_missed_time_ = false;
   uint64_t temporary_bytes_max_ = kDefaultTemporaryBytesMax;
   uint32_t database_ = 0;
   uint32_t change_counter_ = 0, pages_ = 0;

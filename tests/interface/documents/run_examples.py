@@ -381,6 +381,29 @@ class PluginGuide(Page):
         self.assertRaisesRegex(AssertionError, 'UNIQUE constraint', run, raftcs + ['green tea'])
         self.assertEqual(run(raftcs + ['--query', '']).strip(), '1')
 
+    def test_sqlite_time_of_day(self) -> None:
+        """The page's plugin, with a query of the stored time, and a copy without its flag."""
+        source = blocks(self.page, 'An SQLite database', 'cpp')[0]
+        source = source.replace('count(*)', 'unixepoch(at)')
+        timeless = (source[source.index('class Orders'):source.index('RAFTCS_PLUGIN')]
+                    .replace('Orders', 'Timeless').replace('.orders', '.timeless')
+                    .replace(' | RAFTCS_SM_TIME_OF_DAY', ''))
+        source = source.replace('RAFTCS_PLUGIN', timeless + 'RAFTCS_PLUGIN')
+        path = self.write('both.cpp', source.replace('Orders)', 'Orders, Timeless)'))
+        run([CXX, '-std=c++20', f'-I{ROOT}/include', '-shared', '-fPIC', '-o',
+             os.path.join(self.plugins, 'orders.so'), path, '-lsqlite3'])
+        call = [tool('raftcs'), '-e', self.start(self.plugins), 'call']
+        run(call + ['orders', 'tea'])
+        self.assertAlmostEqual(int(run(call + ['orders', '--query', ''])), time.time(), delta=3600)
+        self.assertRaisesRegex(AssertionError, 'no time of day', run, call + ['timeless', 'tea'])
+        self.assertEqual(run(call + ['timeless', '--query', '']).strip(), '')
+
+    def test_sqlite_without_a_revision(self) -> None:
+        source = blocks(self.page, 'An SQLite database', 'cpp')[0]
+        path = self.write('old.cpp', source.replace(', raftcs_sm::Sqlite::Revision::kThird', ''))
+        self.assertRaisesRegex(AssertionError, 'An existing plugin has used Revision::kFirst', run,
+                               [CXX, '-std=c++20', '-fsyntax-only', f'-I{ROOT}/include', path])
+
     def test_cpp_frame(self):
         source = blocks('docs/extend/plugin-guide.md', 'In C++', 'cpp')[0]
         run([CXX, '-std=c++20', '-Wall', '-Wextra', WERROR, '-fsyntax-only',

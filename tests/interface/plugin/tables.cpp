@@ -8,7 +8,7 @@ class Tables : public raftcs_sm::FilesMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.tables", .flags = RAFTCS_SM_ON_DISK};
 
-  void begin() override { db_.emplace(files()); }
+  void begin() override { db_.emplace(files(), raftcs_sm::Sqlite::Revision::kFirst); }
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
     const std::string refused = db_->run(command, [&] {
       for (size_t at = 0; at <= command.data.size();) {

@@ -50,7 +50,9 @@ def _address_of(service: type) -> int:
     definition = definition_of(service)
     if not definition.tables:
         raise TypeError(f"{service.__name__} declares no raftcs.Table; test it in a TestCluster")
-    return TableType.of(definition).address
+    table_type = TableType.of(definition)
+    table_type.compares_constants = True
+    return table_type.address
 
 
 def _in_range(name: str, number: int, end: int) -> int:

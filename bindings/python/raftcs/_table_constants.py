@@ -1,32 +1,48 @@
-"""Freezes the built-in containers in a table service's attributes, which a restart would reset.
+"""Fails a call that changes a built-in container in an attribute of its table service.
 
-Each is replaced by a subclass that refuses changes during a call. Reading it runs no code here."""
+An attribute that a method visibly changes is replaced by a subclass that refuses changes during a
+call. All others stay the user's own objects. Comparing those with a copy takes time in each call,
+so only the harness and `raftcs dev` do it."""
 from __future__ import annotations
 
+import contextlib
 import copy
 import functools
 import inspect
 import sys
 import types
 from collections import Counter, OrderedDict, defaultdict, deque
+from datetime import timedelta
+from numbers import Number
+from operator import is_
 from threading import get_ident
-from typing import Any, Container, Dict, Iterable, List, Set, Tuple
+from typing import Any, Dict, Iterable, Iterator, List, Set, Tuple
 
 from ._table import Call
 from ._table_records import slots_of
 from ._table_source import (functions_from, is_a, is_library_file, members_of, parameters_of,
                             source_of)
 
+Place = Tuple[Any, str]  # an instance or a class, and the name of its attribute
 _CONTAINERS = {dict, list, set, bytearray, deque, defaultdict, OrderedDict, Counter}
-_WALKED = {tuple, *_CONTAINERS}
-_LOOP_REFERENCES, = (sys.getrefcount(each) - 1 for each in [object()])  # without the list's
+_SCALARS = str, bytes, Number, timedelta
 _CHANGES = """__setitem__ __delitem__ __iadd__ __iand__ __imul__ __ior__ __isub__ __ixor__ add
     append appendleft clear difference_update discard extend extendleft insert intersection_update
     move_to_end pop popitem popleft remove reverse rotate setdefault sort subtract
     symmetric_difference_update update""".split()
+_ACCESSORS = {"__getattr__", "__getitem__", "__iter__", "get", "items", "values", "__next__"}
 _ADVICE = ("A table service keeps its state in its tables, and anything else would be lost at the "
            "next deployment or failover. Use a table, or end the name of a cache with '_cache'")
 _calls: List[Call] = []  # of all services, since they can share a base class
+
+
+def is_cache(name: str) -> bool:
+    return name.lower().endswith("cache")
+
+
+def _refusal(name: str) -> TypeError:
+    return TypeError(f"cannot change '{name}'. {_ADVICE}. To work on a constant, copy it with "
+                     "copy.deepcopy()")
 
 
 class _Frozen:
@@ -34,11 +50,6 @@ class _Frozen:
 
     __slots__ = ()
     _attribute: str
-
-    def _check_change(self) -> None:
-        if any(call.thread == get_ident() for call in _calls):
-            raise TypeError(f"cannot change '{self._attribute}'. {_ADVICE}. To work on a constant, "
-                            "copy it with copy.deepcopy()")
 
     def __reduce_ex__(self: Any, protocol: Any) -> Any:
         return copy.copy, (self.copy(),)
@@ -49,7 +60,8 @@ class _Frozen:
 
 def _guarded(method: Any) -> Any:
     def change(self: _Frozen, /, *values: Any, **named: Any) -> Any:
-        self._check_change()
+        if any(call.thread == get_ident() for call in _calls):
+            raise _refusal(self._attribute)
         return method(self, *values, **named)
     return change
 
@@ -58,9 +70,7 @@ def _missing(self: Any, key: Any) -> Any:
     """Reading a defaultdict is no mistake, but changing the value that it creates is one."""
     if self.default_factory is None:
         raise KeyError(key)
-    made = [self.default_factory()]
-    frozen = _frozen_copies(made, [self._attribute], 1)
-    return dict.setdefault(self, key, frozen.get(id(made[0]), made[0]))
+    return dict.setdefault(self, key, _frozen(self.default_factory(), self._attribute, {}))
 
 
 @functools.lru_cache(maxsize=None)
@@ -79,87 +89,101 @@ def _items(value: Any) -> Iterable[Any]:
     return items
 
 
-def _needs_freezing(value: Any) -> bool:
-    kind = type(value)
-    return kind in _CONTAINERS or (kind is tuple and not _WALKED.isdisjoint(map(type, value)))
-
-
-def _frozen(value: Any, name: str, copies: Dict[int, Any]) -> Any:
-    base: Any = type(value)
-    items = [copies.get(id(each), each) for each in _items(value)]
-    if base is tuple:
-        return tuple(items)
-    frozen = base.__new__(_frozen_class(base))
-    frozen._attribute = name
-    if base is defaultdict:
-        frozen.default_factory = value.default_factory
-    if base is OrderedDict:
-        for key, item in zip(value, items):
-            base.__setitem__(frozen, key, item)
-    elif isinstance(value, dict):
-        dict.update(frozen, zip(value, items))
+def _fill(container: Any, original: Any, items: Iterable[Any]) -> None:
+    """Gives a container, which may be frozen, these items, under the keys that `original` has."""
+    base: Any = type(original)
+    if isinstance(original, dict):
+        base.clear(container)
+        for key, item in zip(original, items):
+            base.__setitem__(container, key, item)
     elif base is deque:
-        deque.__init__(frozen, items, value.maxlen)
+        deque.__init__(container, items, original.maxlen)
     else:
-        base.__init__(frozen, items)
-    return frozen
+        base.__init__(container, items)
 
 
-def _frozen_copies(values: List[Any], names: List[str], holders: int,
-                   changed: Container[str] = ()) -> Dict[int, Any]:
-    """By the id() of each container in `values`, which have `holders` known references each.
+def _frozen(value: Any, name: str, made: Dict[int, Any]) -> Any:
+    """A deep copy of its containers. `made` has the copies so far, by the id() of the originals."""
+    base: Any = type(value)
+    if base is tuple:
+        return tuple(_frozen(each, name, made) for each in value)
+    if base in _CONTAINERS and id(value) not in made:
+        frozen = made[id(value)] = base.__new__(_frozen_class(base))
+        frozen._attribute = name
+        if base is defaultdict:
+            frozen.default_factory = value.default_factory
+        _fill(frozen, value, [_frozen(each, name, made) for each in _items(value)])
+    return made.get(id(value), value)
 
-    A container with other references, as from a module or a library's object, is left alone unless
-    its attribute is in `changed`. A frozen copy would miss the updates of that other owner."""
-    unexplained: Dict[int, int] = {}
-    owned: List[Tuple[Any, str]] = []  # each comes after all that contain it
 
-    def visit(items: Iterable[Any], name: str, references: int) -> None:
-        for each in filter(_needs_freezing, items):
-            left = unexplained.get(id(each), sys.getrefcount(each) - _LOOP_REFERENCES)
-            unexplained[id(each)] = 0 if name in changed else left - references
-            if left > 0 >= unexplained[id(each)]:
-                owned.append((each, name))
+def _is_container(value: Any) -> bool:
+    return type(value) in _CONTAINERS or type(value) is tuple or is_a(value, _Frozen)
 
-    for i, name in enumerate(names):
-        visit(map(values.__getitem__, [i]), name, holders)
-    for value, name in owned:  # which grows meanwhile
-        visit(_items(value), name, 1)
-    copies: Dict[int, Any] = {}
-    for value, name in reversed(owned):
-        copies[id(value)] = _frozen(value, name, copies)
-    return copies
+
+def _containers_in(value: Any, seen: Set[int]) -> Iterator[Any]:
+    pending = [value]
+    while pending:
+        if _is_container(each := pending.pop()) and id(each) not in seen:
+            seen.add(id(each))
+            pending += _items(each)
+            yield each
 
 
 def _is_data(value: Any) -> bool:
-    """Whether it is a container that holds no object with methods to change it, such as a table."""
-    pending, seen = [value], set()
-    while pending:
-        if id(each := pending.pop()) not in seen:
-            seen.add(id(each))
-            if type(each) in _WALKED or is_a(each, _Frozen):
-                pending += _items(each)
-            elif not (each is None or is_a(each, str, bytes, int, float)):
-                return False
-    return is_a(value, *_WALKED)
+    """Whether a visible change of it must hit a built-in container, and not, say, a table in it."""
+    return _is_container(value) and all(
+        _is_container(item) or is_a(item, frozenset, *_SCALARS)
+        or members_of(item).keys().isdisjoint([*_CHANGES, *_ACCESSORS])
+        for each in _containers_in(value, set()) for item in _items(each))
+
+
+def _is_default(value: Any, fresh: Any) -> bool:
+    """Whether reads alone could have made `value` of the result of a defaultdict's factory."""
+    if value is fresh or type(value) is not type(fresh):
+        return value is fresh
+    if type(value) in (dict, defaultdict, OrderedDict, Counter):
+        return (all(key in value and _is_default(value[key], fresh[key]) for key in fresh)
+                and _has_defaults(value, value.keys() - fresh.keys()))
+    if type(value) in (list, tuple, deque):
+        return len(value) == len(fresh) and all(map(_is_default, value, fresh))
+    return not is_a(value, set, bytearray, *_SCALARS) or value == fresh or value != value
+
+
+def _has_defaults(container: Any, keys: Iterable[Any]) -> bool:
+    factory = getattr(container, "default_factory", None)
+    return all(factory and _is_default(container[key], factory()) for key in keys)
+
+
+def _is_equal(value: Any, original: Any) -> bool:
+    """`original` is a shallow copy, so only the items that were replaced run their __eq__."""
+    with contextlib.suppress(Exception):
+        return bool(value == original)
+    return False
+
+
+def _has_changed(container: Any, original: Any) -> bool:
+    if type(container) is defaultdict and _has_defaults(container, container.keys() - original):
+        container = {key: item for key, item in container.items() if key in original}
+    return not _is_equal(container, original)
 
 
 def _changed_in_source(service: type, methods: Iterable[Any]) -> Set[str]:
     """The attributes that the methods visibly change in place."""
-    own = {id(inspect.unwrap(each)) for each in members_of(service).values()
-           if is_a(each, types.FunctionType)}
-    found = set()
+    members = [each.__func__ if is_a(each, classmethod) else each
+               for each in members_of(service).values()]
+    own = {id(inspect.unwrap(each)) for each in members if is_a(each, types.FunctionType)}
+    classes, found = [each.__name__ for each in service.__mro__], set()
     for function in (each for each in functions_from(methods, service) if id(each) in own):
-        source, roots = source_of(function), (*parameters_of(function)[:1], service.__name__)
+        source, roots = source_of(function), (*parameters_of(function)[:1], *classes)
         for node in source.nodes:
             path = [each for each in source.changed_by(node) if each != "__class__"]
             if len(path) == 2 and path[0] in roots:
-                found.add(path[1])
+                owner = function.__qualname__.rpartition(".")[0].rpartition(".")[2].lstrip("_")
+                found.add(f"_{owner}{path[1]}" if path[1].startswith("__") else path[1])
     return found
 
 
-def _places(instance: Any, service: type) -> List[Tuple[Any, str]]:
-    """The object and the name of each attribute that must stay constant."""
+def _places(instance: Any, service: type) -> List[Place]:
     def is_own(base: type) -> bool:
         file = getattr(sys.modules.get(base.__module__), "__file__", None) or ""
         return (base.__module__.partition(".")[0] == service.__module__.partition(".")[0]
@@ -167,8 +191,51 @@ def _places(instance: Any, service: type) -> List[Tuple[Any, str]]:
 
     places = [(base, name) for base in filter(is_own, service.__mro__[:-1]) for name in vars(base)]
     places += [(instance, name) for name in (*vars(instance), *slots_of(service))]
-    return [(owner, name) for owner, name in places
-            if not name.startswith("__") and not name.lower().endswith("cache")]
+    return [(owner, name) for owner, name in places if not name.startswith("__")]
+
+
+def _value_at(owner: Any, name: str) -> Any:
+    return vars(owner)[name] if name in vars(owner) else getattr(owner, name, None)
+
+
+class Copies:
+    """Shallow copies of the containers in some attributes, as they were before the running call."""
+
+    def __init__(self, places: List[Place]) -> None:
+        self.places = sorted(places, key=lambda place: not is_cache(place[1]))
+        self._values: List[Any] = []
+        self._names: List[str] = []
+        self._containers: List[Any] = []
+        self._originals: List[Any] = []
+
+    def refresh(self) -> None:
+        """Code outside of calls, such as a test's mock, may change or replace an attribute."""
+        values = [_value_at(*place) for place in self.places]
+        if (self._values and all(map(is_, values, self._values))
+                and _is_equal(self._containers, self._originals)):
+            return
+        self._values, self._names, self._containers = values, [], []
+        seen: Set[int] = set()
+        for (_, name), value in zip(self.places, values):
+            if is_cache(name):  # they come first, because a constant may refer to one
+                seen.add(id(value))
+            for each in _containers_in(value, seen):
+                # heapq ignores the methods of a frozen list.
+                if type(each) in _CONTAINERS or is_a(each, list):
+                    self._names.append(name)
+                    self._containers.append(each)
+        self._originals = [each.copy() for each in self._containers]
+
+    def check(self) -> None:
+        """Undoes a change, so that a retry fails too."""
+        if _is_equal(self._containers, self._originals):
+            return
+        changed = [each for each in zip(self._names, self._containers, self._originals)
+                   if _has_changed(*each[1:])]
+        for _, container, original in changed:
+            _fill(container, original, _items(original))
+        if changed:
+            raise _refusal(changed[0][0])
 
 
 class Constants:
@@ -177,35 +244,26 @@ class Constants:
     def __init__(self, service: type, methods: Iterable[Any]) -> None:
         self._service, self._in_source = service, _changed_in_source(service, methods)
         self._changed: Set[str] = set()
-        # heapq ignores the methods of a subclass, so the lists in `_changed` are also compared.
-        self.lists: List[Tuple[Any, List[Any]]] = []
 
-    def freeze(self, instance: Any, call: Call) -> None:
+    def freeze(self, instance: Any, call: Call) -> Tuple[Copies, Copies]:
+        """Returns what to compare in production, and what to compare in development."""
         _calls.append(call)
         places = _places(instance, self._service)
-        names = [name for _, name in places]
-        values = [vars(owner)[name] if name in vars(owner) else getattr(owner, name, None)
-                  for owner, name in places]
-        self._changed.update(name for name, value in zip(names, values)
-                             if name in self._in_source and _is_data(value))
-        copies = _frozen_copies(values, names, 2, self._changed)
-        for (owner, name), value in zip(places, values):
-            if (frozen := copies.get(id(value))) is None:
-                continue
-            if owner is instance and name in vars(instance):  # a property may have the same name
-                vars(instance)[name] = frozen
-            elif owner is instance:
-                object.__setattr__(instance, name, frozen)
-            else:
+        changed = [(owner, name, value) for owner, name in places
+                   if name in self._in_source and not is_cache(name)
+                   and _is_data(value := _value_at(owner, name))]
+        made: Dict[int, Any] = {}
+        for owner, name, value in changed:
+            self._changed.add(name)
+            frozen = _frozen(value, name, made)
+            if owner is not instance:
                 type.__setattr__(owner, name, frozen)
-            if name in self._changed and type(value) is list:
-                self.lists.append((frozen, frozen.copy()))
-
-    def check_lists(self) -> None:
-        for frozen, original in self.lists:
-            if frozen != original:
-                list.__init__(frozen, original)
-                frozen._check_change()
+            elif name in vars(instance):  # a property may have the same name
+                vars(instance)[name] = frozen
+            else:
+                object.__setattr__(instance, name, frozen)
+        lists = [(owner, name) for owner, name, value in changed if is_a(value, list)]
+        return Copies(lists), Copies(places)
 
     def warnings(self) -> str:
         return "".join(f"{self._service.__name__}.{name} is frozen, so a call that changes it "

@@ -4,6 +4,7 @@ from __future__ import annotations
 import datetime
 import functools
 import inspect
+import os
 import traceback
 from ctypes import POINTER, addressof, c_char_p, cast, sizeof
 from pathlib import Path
@@ -18,7 +19,7 @@ from ._direct import MEMORY, word
 from ._held_rows import HeldRows
 from ._index_checks import check_reads
 from ._table import Call, CallFailed, check
-from ._table_constants import Constants
+from ._table_constants import Constants, Copies
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes, table_value
@@ -207,6 +208,7 @@ class TableType:
         self._constants = Constants(definition.cls, [
             *(each.function for each in (*definition.methods.values(), *definition.tasks)),
             *(getattr(definition.cls, hook, None) for hook in HOOKS)])
+        self.compares_constants = os.environ.get("RAFTCS_DEV") == "1"
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
@@ -238,7 +240,7 @@ class TableType:
     def declare_other_files(self) -> None:
         self._service.flags |= _table_ffi.LOADS_FILES
 
-    def _new_instance(self) -> Tuple[Any, Call]:
+    def _new_instance(self) -> Tuple[Any, Call, Tuple[Copies, Copies]]:
         """Each running call has its own, also one that is nested in another."""
         cls: Any = self._definition.cls
         instance, call = cls.__new__(cls), Call(cls)
@@ -246,10 +248,10 @@ class TableType:
             setattr(instance, name, table._bound(name, number, call))
         self._bind_indexes(instance, call)
         instance.__init__()
-        self._constants.freeze(instance, call)
+        copies = self._constants.freeze(instance, call)
         instance.__class__ = type(cls.__name__, (cls,), {
             "__slots__": (), "__setattr__": _refuse_assignment, "__delattr__": _refuse_assignment})
-        return instance, call
+        return instance, call, copies
 
     def _bind_indexes(self, instance: Any, call: Call) -> None:
         definition = self._definition
@@ -270,13 +272,13 @@ class TableType:
         txn, pointer = _txn_at(address)
         try:
             try:
-                instance, call = self._idle.pop()
+                instance, call, copies = self._idle.pop()
             except IndexError:
-                instance, call = self._new_instance()
+                instance, call, copies = self._new_instance()
             try:
                 call.address, call.saw_caller, call.saw_time = pointer, False, False
                 call.saw_session = False
-                self._invoke(instance, call, txn)
+                self._invoke(instance, call, txn, copies[self.compares_constants])
             finally:
                 if call.tracked is None:  # a query, however it has ended
                     txn.ignores_caller = not call.saw_caller
@@ -284,7 +286,7 @@ class TableType:
                 elif call.saw_session:
                     txn.relies_on_session = 1
                 call.end()
-                self._idle.append((instance, call))
+                self._idle.append((instance, call, copies))
         except Refused as refusal:
             text = refusal.text.encode(errors="replace")
             is_valid = isinstance(refusal.code, int) and 1 <= refusal.code <= Refused.CODE_MAX
@@ -300,7 +302,7 @@ class TableType:
             txn.fail(address, text, len(text))
         return _ffi.OK
 
-    def _invoke(self, instance: Any, call: Call, txn: Txn) -> None:
+    def _invoke(self, instance: Any, call: Call, txn: Txn, copies: Copies) -> None:
         entry = self._entries[txn.method]
         functions = call.functions or call.copy_functions(txn)
         call.thread = get_ident()
@@ -309,11 +311,13 @@ class TableType:
         if entry.decode_arguments:
             start = txn.argument_array
             arguments += entry.decode_arguments(MEMORY[start:start + txn.argument_array_len])
+        if copies.places:
+            copies.refresh()
         try:
             result = entry.function(*arguments)
         finally:
-            if self._constants.lists:
-                self._constants.check_lists()
+            if copies.places:
+                copies.check()
         if entry.result is None and (inspect.isawaitable(result) or inspect.isgenerator(result)
                                      or inspect.isasyncgen(result)):
             raise TypeError("a hook must finish its work before it returns: no async or yield")

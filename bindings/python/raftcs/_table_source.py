@@ -17,9 +17,10 @@ _LIBRARIES = (os.path.dirname(ast.__file__) + "/", os.path.dirname(__file__) + "
 _CHANGES_RECEIVER = {"add", "append", "appendleft", "clear", "difference_update", "discard",
                      "extend", "extendleft", "insert", "intersection_update", "move_to_end", "pop",
                      "popitem", "popleft", "remove", "reverse", "rotate", "setdefault", "sort",
-                     "subtract", "update"}
-_CHANGES_ARGUMENT = {"heappop", "heappush", "heappushpop", "heapreplace", "insort", "insort_left",
-                     "insort_right", "next", "shuffle"}
+                     "subtract", "symmetric_difference_update", "update"}
+_CHANGES_ARGUMENT = {"heapify", "heapify_max", "heappop", "heappop_max", "heappush", "heappush_max",
+                     "heappushpop", "heappushpop_max", "heapreplace", "heapreplace_max", "insort",
+                     "insort_left", "insort_right", "next", "shuffle"}
 _WRAPPERS = {functools.partial: ("func",), functools.cached_property: ("func",),
              property: ("fget", "fset"), staticmethod: ("__func__",), classmethod: ("__func__",),
              types.MethodType: ("__func__", "__self__"), types.BuiltinMethodType: ("__self__",),

@@ -1,4 +1,4 @@
-"""The containers in a service's attributes are frozen, and still work as constants."""
+"""The containers in a service's attributes are constants, and a call that changes one fails."""
 import copy
 import dataclasses
 import heapq
@@ -6,13 +6,17 @@ import json
 import pickle
 import subprocess
 import tempfile
+import threading
 import unittest
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 
 from python_rig import Rig, RowTest, raftcs
-from rig.table_cluster import program
+from rig.table_cluster import TableCluster, program
+
+from rig import support
 
 FLAGS = {'on': False}
 CHANGES = {
@@ -23,14 +27,33 @@ CHANGES = {
     'deque([1], 3)': ['x.appendleft(2)'],
     'Counter("aab")': ['x["z"] += 1', 'x.subtract("a")'],
     'OrderedDict(a=1, b=2)': ['x.move_to_end("a")'],
-    'defaultdict(list, a=[1])': ['x["a"].append(1)', 'x["b"] = []'],
+    'defaultdict(list, a=[1])': ['x["a"].append(1)', 'x["b"] = [2]'],
     '({"a": [{1}]},)': ['x[0]["a"][0].clear()'],
     '[[0] * 2] * 2': ['x[1][0] = 1']}
-NAMES = {each.__name__: each for each in (Counter, OrderedDict, defaultdict, deque, copy, pickle)}
+NAMES = {each.__name__: each for each in (
+    Counter, Decimal, OrderedDict, defaultdict, deque, copy, pickle, threading)}
+HIDDEN = '''
+    def count(counts):
+        counts['calls'] += 1
+        return counts['calls']
+
+    @raftcs.service('org.test.hidden', timeout_ms=60_000)
+    class Service:
+        rows = raftcs.Table(int, int)
+        counts = {'calls': 0}
+
+        @raftcs.command
+        def add(self, ctx: raftcs.Context) -> int:
+            return count(self.counts)
+'''
 
 
-def with_attribute(source, name='x'):
-    return Rig(int, __init__=lambda it: setattr(it, name, eval(source)))
+def with_attribute(source, name='x', **members):
+    return Rig(int, __init__=lambda it: setattr(it, name, eval(source)), **members)
+
+
+def clear_x(self, ctx: raftcs.Context) -> None:
+    self.x.clear()
 
 
 def harness_of(cls):
@@ -45,10 +68,15 @@ class Runs:
         exec(source)
 
 
-class Frozen(RowTest):
+class Compared(RowTest):
+    """No method visibly changes the attribute `x`."""
+
+    def with_attribute(self, source):
+        return with_attribute(source)
+
     def test_a_change_fails_the_call(self):
         for source, changes in CHANGES.items():
-            rig = with_attribute(source)
+            rig = self.with_attribute(source)
             for change in changes:
                 with self.subTest(change), self.fails("cannot change 'x'.*'_cache'"):
                     rig.do(f't[0] = 1; x = self.x; {change}')
@@ -56,7 +84,7 @@ class Frozen(RowTest):
 
     def test_a_constant_reads_as_before_and_its_copies_can_be_changed(self):
         for source, changes in CHANGES.items():
-            rig, plain = with_attribute(source), eval(source)
+            rig, plain = self.with_attribute(source), eval(source)
             rig.do('assert isinstance(self.x, type(plain)) and repr(self.x) == repr(plain)',
                    plain=plain)
             copies = ['copy.deepcopy(self.x)', 'pickle.loads(pickle.dumps(self.x))']
@@ -68,6 +96,43 @@ class Frozen(RowTest):
                         rig.do(f'x = {make}; assert type(x) is type(plain) and x == plain\n'
                                f'{change}; assert self.x == plain', plain=plain, **NAMES)
 
+    def test_a_defaultdict_can_be_read(self):
+        rig = self.with_attribute('defaultdict(lambda: defaultdict(list))')
+        rig.do('assert self.x[1][2] == []')
+        for change in 'self.x[3][4].append(1)', 'self.x[1][2].append(1)', 'del self.x[1]':
+            with self.subTest(change), self.fails("cannot change 'x'"):
+                rig.do(change)
+        for default in 'Decimal()', 'float("nan")', 'threading.Lock()', '{0: [defaultdict(int)]}':
+            self.with_attribute(f'defaultdict(lambda: {default})').do(
+                'x = self.x[1]\nif isinstance(x, dict): x[0][0][2]')
+        with self.fails("cannot change 'x'"):
+            self.with_attribute('defaultdict(Decimal)').do('self.x[1] += 1')
+
+    def test_a_container_may_hold_itself(self):
+        rig = self.with_attribute('(lambda x: x.append(x) or x)([])')
+        rig.do('assert self.x[0] is self.x')
+        with self.fails("cannot change 'x'"):
+            rig.do('self.x[0].append(1)')
+
+
+class Frozen(Compared):
+    """A method visibly changes the attribute `x`."""
+
+    def with_attribute(self, source):
+        with self.warns('Rows.x is frozen'):
+            return with_attribute(source, clear_x=raftcs.command(clear_x))
+
+    def test_values_that_cannot_change_do_not_prevent_freezing(self):
+        self.with_attribute('{"a": Decimal(1), "b": Path(), "c": frozenset()}')
+
+
+class Attributes(RowTest):
+    def test_a_constant_is_the_users_own_object(self):
+        for source in CHANGES:
+            value, exact = with_attribute(source).look(lambda it: it.x), eval(source)
+            self.assertIs(type(value), type(exact))
+        with_attribute('{"a": [{}]}').do('assert type(self.x["a"][0]) is dict')
+
     def test_a_constant_can_be_encoded(self):
         box = dataclasses.make_dataclass('Box', [('items', dict[str, list[int]])])
         rig = Rig(box, __init__=lambda it: setattr(it, 'x', {'a': [1]}))
@@ -77,11 +142,15 @@ class Frozen(RowTest):
         rig.do('t[0].items["a"].append(3)')
         self.assertEqual(rig.rows(), {0: box({'a': [1, 3]})})
 
-    def test_a_defaultdict_gives_frozen_defaults(self):
-        rig = with_attribute('defaultdict(lambda: defaultdict(list))')
-        rig.do('assert self.x[1][2] == []')
+    def test_an_item_need_not_be_comparable(self):
+        class Array:
+            def __eq__(self, other):
+                raise ValueError('the truth value is ambiguous')
+
+        rig = Rig(int, x=[Array()])
+        rig.do('self.x[0]')
         with self.fails("cannot change 'x'"):
-            rig.do('self.x[3][4].append(1)')
+            rig.do('self.x[0] = type(self.x[0])()')
 
     def test_class_attributes_and_slots(self):
         class Base(Runs):
@@ -101,6 +170,8 @@ class Frozen(RowTest):
                 service.run(f'{name}.append(1)')
         with mock.patch.dict(Service.inherited, b=[]):
             service.run('assert "b" in self.inherited and self.alias is self.names')
+        with mock.patch.object(Service, 'names', []), self.fails("cannot change 'names'"):
+            service.run('self.names.append(1)')
         self.assertEqual(Service().names, ['a', 'b', 'b'])
         with self.fails("cannot change 'inherited'"):
             harness_of(type('Other', (Base,), {})).run('self.inherited.clear()')
@@ -109,6 +180,8 @@ class Frozen(RowTest):
         for name in 'rate_cache', 'rateCache', '_cache', 'cache', 'RATE_CACHE':
             with_attribute('{1: []}', name).do(f'self.{name}[1].append(1); self.{name}[2] = 1')
         with_attribute('[UserDict()]').do('self.x[0][1] = 1')
+        hits = {}
+        Rig(int, everything=[hits], hits_cache=hits).do('self.hits_cache[1] = 1')
 
     def test_a_container_with_another_owner_stays_the_same_object(self):
         class Service(Runs):
@@ -145,6 +218,26 @@ class Frozen(RowTest):
             with self.fails('cannot change'):
                 method()
         service.run('assert not self.heap and not self.flags["on"]')
+
+    def test_other_visible_changes(self):
+        class Base(Runs):
+            heap, __private, of_class, of_base = [], [], [], []
+
+            @classmethod
+            def note(cls):
+                cls.of_class.append(1)
+
+            @raftcs.command
+            def change(self, ctx: raftcs.Context) -> None:
+                heapq.heappush_max(self.heap, 1)  # of Python 3.14
+                self.__private.append(1)
+                self.note()
+                Base.of_base.append(1)
+
+        with self.warns('is frozen') as caught:
+            harness_of(type('Service', (Base,), {}))
+        for name in 'heap', '_Base__private', 'of_class', 'of_base':
+            self.assertIn(f'Service.{name} is', ''.join(str(x.message) for x in caught.warnings))
 
     def test_a_shallow_copy_of_a_global_is_frozen_throughout(self):
         empty = {'failures': []}
@@ -196,6 +289,36 @@ class Frozen(RowTest):
                 ['raftcs-plugin-check', '--timeout', '60000', '--count', '5', file], text=True)
         self.assertIn('Service.counts is frozen', report)
         self.assertNotIn('rates', report)
+
+
+class OnANode(unittest.TestCase):
+    def test_production_fails_only_visible_changes(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'hidden.run', program(HIDDEN + '''
+        heap = []
+
+        @raftcs.command
+        def push(self, ctx: raftcs.Context) -> None:
+            __import__('heapq').heappush(self.heap, 1)
+            '''))
+            cluster.found()
+            service = cluster.connect().service('hidden')
+            self.assertEqual(service.add(), 1)
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, "cannot change 'heap'"):
+                service.push()
+
+    def test_raftcs_dev_compares_the_constants(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        file = Path(folder, 'hidden.run')
+        file.write_bytes(program(HIDDEN))
+        file.chmod(0o755)
+        dev = self.enterContext(subprocess.Popen(
+            [*support.WITH_US, 'raftcs', '-o', 'json', 'dev', '--plugins', folder, '--nodes', '1'],
+            stdout=subprocess.PIPE))
+        self.addCleanup(dev.terminate)
+        endpoints = json.loads(dev.stdout.readline())['endpoints']
+        self.assertIn("cannot change 'counts'",
+                      support.cli('-e', endpoints, 'invoke', 'hidden', 'add').stderr)
 
 
 if __name__ == '__main__':

@@ -40,7 +40,7 @@ function fieldsOf(instance) {
     .map((name) => ({ owner, name, value: Object.getOwnPropertyDescriptor(owner, name).value })));
 }
 
-const isCache = ({ name }) => /cache$/i.test(name);
+const isCache = ({ name }) => /cache$/i.test(String(name));
 
 const constantFieldsOf = (instance) =>
   fieldsOf(instance).filter((field) => !isCache(field) && isContainer(field.value));
@@ -163,4 +163,4 @@ function guardConstants(call) {
   }
 }
 
-module.exports = { findingsOf, guardConstants, isConstant, protectConstants };
+module.exports = { ADVICE, findingsOf, guardConstants, isCache, isConstant, protectConstants };

@@ -161,4 +161,4 @@ function addIndexLayouts(instance, layouts, tableCount) {
   });
 }
 
-module.exports = { addIndexLayouts, declareIndexes, index };
+module.exports = { addIndexLayouts, declareIndexes, index, indexesOf };

@@ -10,9 +10,10 @@ const { Refused, checkName, definitionOf, isSubscription } = require('./service_
 const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
 const { Codec } = require('./table_codec.js');
-const { findingsOf, guardConstants, protectConstants } = require('./table_constants.js');
+const { ADVICE, findingsOf, guardConstants, isCache, protectConstants } =
+  require('./table_constants.js');
 const { runToCompletion } = require('./table_deferred.js');
-const { addIndexLayouts, declareIndexes } = require('./table_index.js');
+const { addIndexLayouts, declareIndexes, indexesOf } = require('./table_index.js');
 const { layoutOf, note } = require('./table_rows.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within } =
   require('./table_values.js');
@@ -153,23 +154,29 @@ function serviceOf(Class) {
 }
 
 function refuseAssignment(name) {
-  throw new TypeError(`cannot assign to '${String(name)}': a table service keeps its state in ` +
-    'its tables. Anything else would be lost at the next deployment or failover');
+  throw new TypeError(`cannot assign to '${String(name)}': it is not replicated, so the value ` +
+    `would be lost at the next deployment or failover. ${ADVICE}`);
 }
 
+/** Afterwards, only caches can be assigned, added or deleted. */
 function lock(instance) {
   const constants = protectConstants(instance);
-  for (const [name, value] of Object.entries(instance)) {
-    const constant = constants.get(name);
+  const indexes = new Map(indexesOf(instance));
+  for (const name of [...Object.keys(instance), ...Object.getOwnPropertySymbols(instance)]) {
+    const [value, constant] = [instance[name], constants.get(name)];
+    const isDeclared = tableTypes.has(value) || declared.has(value) || indexes.has(name);
+    if (isCache({ name }) && !isDeclared) continue;
     const get = () => {
       constant?.noteRead();
       return value;
     };
-    Object.defineProperty(instance, name, { get, set: () => refuseAssignment(name) });
+    Object.defineProperty(instance, name,
+      { get, set: () => refuseAssignment(name), configurable: false });
   }
   const above = Object.create(Object.getPrototypeOf(instance));
-  Object.setPrototypeOf(instance, new Proxy(above, { set: (_, name) => refuseAssignment(name) }));
-  return Object.freeze(instance);
+  const set = (_, name, ...rest) =>
+    (isCache({ name }) ? Reflect.set(above, name, ...rest) : refuseAssignment(name));
+  return Object.setPrototypeOf(instance, new Proxy(above, { set }));
 }
 
 /** Names the innermost line of the user's own code, not one of a package that it called. */

@@ -31,8 +31,8 @@ _CHANGES = """__setitem__ __delitem__ __iadd__ __iand__ __imul__ __ior__ __isub_
     move_to_end pop popitem popleft remove reverse rotate setdefault sort subtract
     symmetric_difference_update update""".split()
 _ACCESSORS = {"__getattr__", "__getitem__", "__iter__", "get", "items", "values", "__next__"}
-_ADVICE = ("A table service keeps its state in its tables, and anything else would be lost at the "
-           "next deployment or failover. Use a table, or end the name of a cache with '_cache'")
+ADVICE = ("A table service keeps its state in its tables, and anything else would be lost at the "
+          "next deployment or failover. Use a table, or end the name of a cache with '_cache'")
 _calls: List[Call] = []  # of all services, since they can share a base class
 
 
@@ -41,7 +41,7 @@ def is_cache(name: str) -> bool:
 
 
 def _refusal(name: str) -> TypeError:
-    return TypeError(f"cannot change '{name}'. {_ADVICE}. To work on a constant, copy it with "
+    return TypeError(f"cannot change '{name}'. {ADVICE}. To work on a constant, copy it with "
                      "copy.deepcopy()")
 
 
@@ -267,4 +267,4 @@ class Constants:
 
     def warnings(self) -> str:
         return "".join(f"{self._service.__name__}.{name} is frozen, so a call that changes it "
-                       f"fails. {_ADVICE}\n" for name in sorted(self._changed))
+                       f"fails. {ADVICE}\n" for name in sorted(self._changed))

@@ -19,7 +19,7 @@ from ._direct import MEMORY, word
 from ._held_rows import HeldRows
 from ._index_checks import check_reads
 from ._table import Call, CallFailed, check
-from ._table_constants import Constants, Copies
+from ._table_constants import ADVICE, Constants, Copies, is_cache
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes, table_value
@@ -185,9 +185,18 @@ def _traceback(error: BaseException) -> bytes:
     return "".join(lines).rstrip().encode(errors="replace")[-_TRACEBACK_BYTES_MAX:]
 
 
-def _refuse_assignment(self: Any, name: str, *_: Any) -> None:
-    raise AttributeError(f"cannot assign to '{name}': a table service keeps its state in its "
-                         "tables. Anything else would be lost at the next deployment or failover")
+def _locked_class(definition: Definition) -> type:
+    """A subclass that can assign and delete only its caches."""
+    def guarded(method: Any) -> Any:
+        def change(self: Any, name: str, *value: Any) -> None:
+            if not is_cache(name) or name in definition.tables or name in definition.indexes:
+                raise AttributeError(f"cannot assign to '{name}'. {ADVICE}")
+            method(self, name, *value)
+        return change
+
+    cls = definition.cls
+    return type(cls.__name__, (cls,), {"__slots__": (), "__setattr__": guarded(cls.__setattr__),
+                                       "__delattr__": guarded(cls.__delattr__)})
 
 
 class TableType:
@@ -249,8 +258,7 @@ class TableType:
         self._bind_indexes(instance, call)
         instance.__init__()
         copies = self._constants.freeze(instance, call)
-        instance.__class__ = type(cls.__name__, (cls,), {
-            "__slots__": (), "__setattr__": _refuse_assignment, "__delattr__": _refuse_assignment})
+        instance.__class__ = _locked_class(self._definition)
         return instance, call, copies
 
     def _bind_indexes(self, instance: Any, call: Call) -> None:

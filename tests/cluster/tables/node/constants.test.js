@@ -127,6 +127,20 @@ test('caches and the objects of libraries can change', () => {
     s.lru.set(1, 1).size, s.client.sent.push(1), s.counter.add(1)]), [1, 1, 1, 1, 1, 1]);
 });
 
+test('a cache can be assigned and deleted, declared or not', () => {
+  const run = using({ formatCache: undefined, pageCache: table('int', 'int'), limit: 1 });
+  for (const name of ['formatCache', 'newCache', 'RATE_CACHE']) {
+    run((s) => (s[name] ??= new Map()).set(1, 2));
+    assert.equal(run((s) => s[name].get(1)), 2);
+    assert.equal(run((s) => delete s[name] && s[name]), undefined);
+    assert.deepEqual(run((s) => { s[name] = []; return s[name]; }), []);
+  }
+  for (const name of ['pageCache', 'cacheTtl', 'limit']) {
+    assert.throws(() => run((s) => { s[name] = 1; }), { message: /cannot assign.*Cache/ });
+  }
+  assert.throws(() => run((s) => delete s.limit), { code: 'PLUGIN_FAILED' });
+});
+
 test('setup outside of a call can fill a constant', () => {
   const fields = constants();
   const run = using(fields);

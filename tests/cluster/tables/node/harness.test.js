@@ -121,7 +121,7 @@ test('a failure or a refusal changes nothing', () => {
   fails(after((t) => t.at('b')), /RangeError: table 't' has no key 'b' \(harness.test.js:\d+\)/);
   fails(after(() => { throw null; }), /it threw null/);
   fails(after((t) => { try { t.set('x'.repeat(2000), 1); } catch { /* ignored */ } }), /limit/);
-  fails(after((t, ctx, self) => { self.cache = 1; }), /cannot assign to 'cache'/);
+  fails(after((t, ctx, self) => { self.last = 1; }), /cannot assign to 'last'/);
   fails(after((t, ctx, self) => { self.t = 1; }), /cannot assign to 't'/);
   fails(after((t, ctx) => ctx.after(1, 'x')), /no method for timers/);
   fails(() => run((t) => t.set('a', 1), 'look'), /a query cannot write/);

@@ -131,7 +131,7 @@ class Methods(unittest.TestCase):
                 'try: self.words["k" * 2000] = 1\nexcept Exception: pass': 'the limit is 1024',
                 'ThreadPoolExecutor().submit(self.words.clear).result()': 'on the thread that runs',
                 'import json; json.loads("x")': r'JSONDecodeError: .* \(test_methods.py:\d+\)',
-                'self.cache = self.greeting': "cannot assign to 'cache'",
+                'self.last = self.greeting': "cannot assign to 'last'",
                 'ctx.at(datetime.datetime.now(), "t")': 'needs a time zone',
                 'raise raftcs.Refused(0)': 'from 1 to 999999',
                 'raise SystemExit(3)': 'SystemExit'}.items():

@@ -183,6 +183,17 @@ class Attributes(RowTest):
         hits = {}
         Rig(int, everything=[hits], hits_cache=hits).do('self.hits_cache[1] = 1')
 
+    def test_a_cache_can_be_assigned_and_deleted(self):
+        rig = Rig(int, rates_cache=None, page_cache=raftcs.Table(int, int))
+        for name in 'rates_cache', 'newCache', 'RATE_CACHE':
+            rig.do(f'self.{name} = {{}}; self.{name}[1] = 2')
+            self.assertEqual(rig.look(lambda it: getattr(it, name)), {1: 2})
+            rig.look(lambda it: delattr(it, name))
+            self.assertIsNone(rig.look(lambda it: getattr(it, name, None)))
+        for change in 'self.page_cache = {}', 'del self.page_cache', 'self.cache_ttl = 1':
+            with self.subTest(change), self.fails('cannot assign'):
+                rig.do(change)
+
     def test_a_container_with_another_owner_stays_the_same_object(self):
         class Service(Runs):
             def __init__(self):

@@ -44,9 +44,10 @@ function recordDecoderOf(fields) {
 class Encoding extends Writer {
   defaults = []; // { record, member, item } for each omitted field
 
-  constructor(isRow) {
+  constructor(isRow, isNew) {
     super(true, isRow ? 256 : 32);
     this.isRow = isRow;
+    this.isNew = isNew;
   }
 }
 
@@ -64,9 +65,10 @@ function namedEncoderOf(type) {
   };
 }
 
-/** In a row, a required field gets its default only if the record lacks the property. */
-function checkOmitted(record, { name, type }) {
+/** In a row that was read, `undefined` may come from a patch, and must not reset a stored value. */
+function checkOmitted(record, { name, type }, isNew) {
   if (type[0] === 'optional' || !(name in record) || (record[name] ?? null) !== null) return;
+  if (record[name] === undefined && isNew()) return;
   throw new TypeError(`${name}: a required field cannot be ${record[name]}. Assign a value, ` +
     'leave the property out, or declare the field optional');
 }
@@ -81,7 +83,7 @@ function recordEncoderOf(type) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
       if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
-        if (out.isRow) checkOmitted(record, member);
+        if (out.isRow) checkOmitted(record, member, out.isNew);
         item = defaultOf(member);
         out.defaults.push({ record, member, item });
       }
@@ -131,8 +133,9 @@ class Codec {
     this.#isRow = isRow;
   }
 
-  encode(value) {
-    const out = new Encoding(this.#isRow);
+  /** `isNew` returns false if the value replaces a row that the command has read. */
+  encode(value, isNew = () => false) {
+    const out = new Encoding(this.#isRow, isNew);
     try {
       this.#encoder(out, value);
     } catch (error) {

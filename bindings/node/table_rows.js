@@ -30,7 +30,8 @@ function layoutOf(name, number, { key, row }) {
 
 class Rows {
   #call;
-  #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
+  // By key: { key, row, stored, isConstant, isRead } of the rows that may change in place.
+  #tracked = new Map();
   #changes = null; // a ChangedRows, once a command has read an index of this table
   #decoded = []; // as decode() fills it, which is cheaper than filling a Map
   #fieldsRead; // by record; what #wasRead() has taken from #decoded
@@ -85,7 +86,7 @@ class Rows {
 
   #storeIfChanged(entry) {
     const { key, row, stored } = entry;
-    const encoding = this.layout.row.encode(row);
+    const encoding = this.layout.row.encode(row, () => !entry.isRead);
     const bytes = encoding.take();
     if (bytes.equals(stored)) return;
     if (this.layout.hasOtherForms &&
@@ -128,8 +129,12 @@ class Rows {
     }
     const row = known ? known.row : this.layout.row.decode(parsed, this.#decoded);
     if (!isObject(row)) return row;
-    if (known) this.#changes?.use(known);
-    else this.#hold(id, { key, row, stored, isConstant: false });
+    if (known) {
+      known.isRead = true;
+      this.#changes?.use(known);
+    } else {
+      this.#hold(id, { key, row, stored, isConstant: false, isRead: true });
+    }
     if (origin !== ORIGIN_UNKNOWN) this.#call.setOrigin(row, origin);
     return row;
   }
@@ -156,11 +161,13 @@ class Rows {
 
   set(given, row) {
     const key = this.#encodeKey(given);
-    const encoding = this.layout.row.encode(row);
+    const isRead = (id) => this.#tracked.get(id)?.isRead ?? false;
+    const encoding = this.layout.row.encode(row, () => !isRead(this.#identify(key)));
     this.#put(key, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
     if (isObject(row)) {
-      this.#hold(this.#identify(key), { key, row, stored: encoding.take(),
-        isConstant: Object.isFrozen(row) || isConstant(row) });
+      const id = this.#identify(key);
+      this.#hold(id, { key, row, stored: encoding.take(),
+        isConstant: Object.isFrozen(row) || isConstant(row), isRead: isRead(id) });
     } else {
       this.#forget(key);
     }

@@ -316,7 +316,7 @@ export interface TableServiceClass<S> {
     id: string;
     timeoutMs?: number;
     doc?: string;
-    /** It has no effect: `null` or `undefined` in a required field of a row always fails. */
+    /** It has no effect: rows are always strict. */
     strictFields?: boolean;
   };
 }

@@ -308,13 +308,32 @@ test('a blank required field fails the call, however it is assigned', () => {
   for (const n of [null, undefined]) {
     const message = new RegExp(`table 't': .*n: a required field cannot be ${n}`);
     for (const write of [(t) => Object.assign(t.at(0), { n }), (t) => { t.at(1).n = n; },
-      (t) => t.set(0, { ...t.at(0), n }), (t) => t.set(2, { name: '', n }),
-      (t) => t.set(2, new Map([['name', ''], ['n', n]])), ([[, row]]) => { row.n = n; }]) {
+      (t) => t.set(0, { ...t.at(0), n }), ([[, row]]) => { row.n = n; },
+      (t) => t.set(0, new Map([['name', t.at(0).name], ['n', n]])),
+      (t) => { t.set(2, { name: '', n: 5 }); t.at(2).n = n; },
+      (t) => { const row = { ...t.at(0) }; t.set(0, row); row.n = n; }]) {
       run.fails(write, message);
     }
     nested.fails((t) => { t.at(0).rows.get('a')[0].n = n; }, message);
     nested.fails((t) => { t.at(0).id = n; }, /id: a required field/);
   }
+  run.fails((t) => t.set(2, { name: '', n: null }), /n: a required field cannot be null/);
+  run.fails((t) => t.set(2, new Map([['name', ''], ['n', null]])), /n: a required field/);
+});
+
+test('undefined in a new row is the default', () => {
+  const blank = () => ({ name: '', n: undefined });
+  const run = using(Row, blank(), Object.freeze(blank()), new Map(Object.entries(blank())),
+    { name: 'replaced without a read', n: 5 });
+  run((t) => {
+    t.set(3, blank());
+    t.set(4, { name: '', n: t.get(4)?.n });
+    t.at(4).n++;
+  });
+  assert.deepEqual(run.column('n'), [0, 0, 0, 0, 1]);
+  const [row] = using({ id: ID, rows: ['list', Row] }, { id: undefined, rows: [blank()] }).rows();
+  assert.deepEqual([row.id.length, row.rows[0].n], [36, 0]);
+  run.fails((t) => t.set(5, { name: undefined }), /name: expected/);
 });
 
 test('a row accepts omitted fields, blank optional ones and the null of JSON', () => {

@@ -59,8 +59,10 @@ def _is_collection(value: Any) -> bool:
 
 def write_described(kind: Any, value: Any) -> Any:
     """`kind` is a type with formats from a description. A value that is not of the format's own
-    class is sent as it is, and the service checks it."""
+    class is sent as it is, and the service checks it. It cannot check the unit of a duration."""
     name, *parts = [kind] if isinstance(kind, str) else kind
+    if name == "duration" and value is not None:
+        return FORMATS[name].write(value)
     if name in FORMATS:
         return FORMATS[name].write(value) if isinstance(value, FORMATS[name].cls) else value
     if name == "optional" and value is not None:

@@ -167,7 +167,7 @@ def _is_sent_as_given(kind: Any, applies_defaults: bool) -> bool:
                    and _is_sent_as_given(each["type"], applies_defaults) for each in parts[0])
     if name in ("optional", "list", "set", "map", "tuple"):
         return all(_is_sent_as_given(part, applies_defaults) for part in parts)
-    return bool(name != "json")
+    return name not in ("json", "duration")
 
 
 def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:

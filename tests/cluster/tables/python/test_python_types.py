@@ -9,7 +9,7 @@ import pathlib
 import sys
 import typing
 import unittest
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import (Annotated, Any, Final, Generic, Literal, Mapping, NamedTuple, NewType, Optional,
@@ -222,6 +222,19 @@ class Types(unittest.TestCase):
         self.assertEqual(rig.typed.get('k'), Job('b', NOON))
         for arguments in (('k', timedelta(1)), ('k', 1, 2), ('k',)):
             self.assertRaises(raftcs.Refused, Rig(int).named.put, *arguments)
+
+    def test_a_call_by_name_refuses_a_number_as_a_duration(self) -> None:
+        lease = make_dataclass('Lease', [('ttl', timedelta)])
+        for annotation, around in ((timedelta, lambda x: x), (Optional[timedelta], lambda x: x),
+                                   (list[timedelta], lambda x: [x]), (lease, lambda x: {'ttl': x}),
+                                   (dict[timedelta, int], lambda x: {x: 1}),
+                                   (tuple[int, timedelta], lambda x: (1, x))):
+            rig, good = Rig(annotation), around(timedelta(seconds=30))
+            rig.named.put('k', good)
+            with self.subTest(annotation), self.assertRaisesRegex(raftcs.Refused, 'timedelta, not'):
+                rig.named.put('k', around(30))
+            self.assertEqual(rig.named.get('k'), good)
+        Rig(Optional[timedelta]).named.put('k', None)
 
     def test_a_client_ignores_new_fields_at_any_depth(self) -> None:
         rig = Rig(tuple[int, Draft])

@@ -199,9 +199,22 @@ final class JdbcTest {
     private static void numbersAsDates() throws SQLException {
         try (Connection connection = connect()) {
             run(connection, "create table epochs(at timestamp);"
-                    + " insert into epochs values (486469815), (486469815000)");
-            Timestamp at = Timestamp.from(Instant.parse("1985-06-01T10:30:15Z"));
-            Tests.equal(List.of(at, at), ask(connection, "select at from epochs"));
+                    + " insert into epochs values (172058400000)");
+            ResultSet row = connection.createStatement().executeQuery("select at from epochs");
+            row.next();
+            for (Class<?> type : List.of(Timestamp.class, Date.class, Time.class, Instant.class,
+                    LocalDate.class, LocalDateTime.class, LocalTime.class)) {
+                String said = Tests.fails(SQLDataException.class, () -> row.getObject(1, type))
+                        .getMessage();
+                Tests.isTrue(said.contains("date_class=integer"), said);
+            }
+            Tests.fails(SQLDataException.class, () -> row.getTimestamp(1, Calendar.getInstance()));
+            Tests.fails(SQLDataException.class, () -> row.getDate(1, Calendar.getInstance()));
+            Tests.equal(172058400000L, row.getObject(1));
+            try (Connection stated = DriverManager.getConnection(URL + "?date_class=integer")) {
+                Tests.equal(List.of(Timestamp.from(Instant.parse("1975-06-15T10:00:00Z"))),
+                        ask(stated, "select at from epochs"));
+            }
             run(connection, "drop table epochs");
         }
     }
@@ -572,7 +585,7 @@ final class JdbcTest {
     public static void main(String[] arguments) {
         Tests.test("what a URL may say", JdbcTest::addresses);
         Tests.test("dates are stored as the URL says", JdbcTest::dateOptions);
-        Tests.test("milliseconds before 2001 are not read as seconds", JdbcTest::numbersAsDates);
+        Tests.test("a number is no date without its unit", JdbcTest::numbersAsDates);
         Tests.test("a date is refused among numeric dates", JdbcTest::textDatesAmongNumbers);
         Tests.test("numbers are converted as by SQLite", JdbcTest::conversions);
         Tests.test("values keep what they are", JdbcTest::values);

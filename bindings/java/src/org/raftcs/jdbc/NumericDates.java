@@ -13,6 +13,10 @@ import org.raftcs.CallOptions;
  * every number, so {@code at < ?} with a date as text would match all of their rows.
  */
 final class NumericDates {
+    static final String ADVICE =
+            "Add date_class=integer to the URL for milliseconds (with date_precision=seconds for"
+                    + " seconds), or date_class=real for Julian days";
+
     private static final String COLUMNS =
             "select printf('\"%w\"', t.name), printf('\"%w\"', c.name), c.type"
                     + " from sqlite_schema t, pragma_table_xinfo(t.name) c"
@@ -74,10 +78,8 @@ final class NumericDates {
             List<?> column = columns.get(found.intValue());
             throw new SQLDataException(
                     "a date parameter is sent as text, but the date column " + column.get(0) + "."
-                            + column.get(1) + " holds numbers, so comparisons would be wrong."
-                            + " Add date_class=integer to the URL for milliseconds (with"
-                            + " date_precision=seconds for seconds), or date_class=real for"
-                            + " Julian days",
+                            + column.get(1) + " holds numbers, so comparisons would be wrong. "
+                            + ADVICE,
                     "22007");
         }
     }

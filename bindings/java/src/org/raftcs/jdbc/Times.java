@@ -25,10 +25,6 @@ import java.util.TimeZone;
  * CURRENT_TIMESTAMP} is.
  */
 final class Times {
-    // SQLite's dates span the years 0 to 9999. A number outside them must be milliseconds.
-    private static final long SECONDS_MIN = -62_167_219_200L;
-    private static final long SECONDS_MAX = 253_402_387_200L; // with a day for time zones
-
     private static final DateTimeFormatter LOCAL =
             new DateTimeFormatterBuilder()
                     .appendPattern("uuuu-MM-dd HH:mm:ss")
@@ -83,11 +79,6 @@ final class Times {
 
     /** The instant of a value; {@code zone} is that of a text that has none. */
     static Instant instant(Object value, ZoneId zone) throws SQLDataException {
-        if (value instanceof Long number) {
-            return number < SECONDS_MIN || number > SECONDS_MAX
-                    ? Instant.ofEpochMilli(number)
-                    : Instant.ofEpochSecond(number);
-        }
         TemporalAccessor found = parsed(value);
         return found instanceof OffsetDateTime exact
                 ? exact.toInstant()
@@ -96,9 +87,7 @@ final class Times {
 
     /** What a clock on the wall says, in the zone that the text has. */
     static LocalDateTime local(Object value) throws SQLDataException {
-        return value instanceof Long
-                ? LocalDateTime.ofInstant(instant(value, ZoneOffset.UTC), ZoneOffset.UTC)
-                : localOf(parsed(value));
+        return localOf(parsed(value));
     }
 
     static LocalTime timeOfDay(Object value) throws SQLDataException {
@@ -121,6 +110,11 @@ final class Times {
     private static TemporalAccessor parsed(Object value) throws SQLDataException {
         if (value instanceof OffsetDateTime exact) {
             return exact;
+        } else if (value instanceof Number) {
+            throw new SQLDataException(
+                    "cannot read the number " + value + " as a date, because its unit is unknown. "
+                            + NumericDates.ADVICE,
+                    "22007");
         }
         try {
             return ALL.parseBest(

@@ -102,13 +102,16 @@ void DirectoryCopy::file_done(BlockHasher::Hashes hashes) {
   skip_empty_entries();
 }
 
+Status DirectoryCopy::create_part() {
+  RCS_TRY(remove_if_there(fs_, root_.incoming() + "/part"));
+  RCS_ASSIGN(created, fs_.open(root_.incoming() + "/part", sys::OpenMode::create));
+  part_ = std::move(created);
+  return Status::ok();
+}
+
 // The hasher has these bytes already. A hole has none.
 Status DirectoryCopy::write(uint64_t at, std::span<const uint8_t> data) {
-  if (part_ == nullptr) {
-    RCS_TRY(remove_if_there(fs_, root_.incoming() + "/part"));
-    RCS_ASSIGN(created, fs_.open(root_.incoming() + "/part", sys::OpenMode::create));
-    part_ = std::move(created);
-  }
+  if (part_ == nullptr) RCS_TRY(create_part());
   RCS_TRY(write_sparse(*part_, entry(done_).size, data.empty() ? offset() : at, data.data(),
                        data.size()));
   if (!data.empty()) part_->write_back(at, data.size());
@@ -125,8 +128,16 @@ Status DirectoryCopy::end_file() {
   return Status::ok();
 }
 
+// All names of a file share its mode, so place() would also change an earlier checkpoint.
+Result<bool> DirectoryCopy::can_link(const std::string& candidate) const {
+  const uint16_t mode = usable_mode(entry(done_).mode, entry(done_).kind);
+  if (mode == 0) return true;
+  RCS_ASSIGN(info, fs_.info(candidate));
+  return info.mode == 0 || info.mode == mode || (info.links == 1 && candidate == staged(done_));
+}
+
 // Hashes one block of a local file. A staged file with this content is copied. A candidate is
-// linked, or dropped if it cannot be read or has other contents.
+// linked or copied, or dropped if it cannot be read or has other contents.
 Status DirectoryCopy::read_local(uint64_t* budget_bytes) {
   const auto same = verified_.find(content(done_));
   const bool is_copy = same != verified_.end();
@@ -140,15 +151,21 @@ Status DirectoryCopy::read_local(uint64_t* budget_bytes) {
       if (!is_copy) source_->bypass_cache();  // the cache may hide what scrubbing has found
       RCS_ASSIGN(found, source_->size());
       if (found != size) return Status(RAFTCS_ERR_CORRUPT, path + " has another size");
+      RCS_ASSIGN(is_linked, is_copy ? Result<bool>(false) : can_link(path));
+      if (!is_linked) RCS_TRY(create_part());
     }
     return hasher_.add_block_of(*source_, size);
   }();
   if (!read && (is_copy || read.status().code() == RAFTCS_ERR_NO_SPACE)) return read.status();
   if (read) {
     *budget_bytes -= std::min(*budget_bytes, read->empty() ? kZeroBlockCostBytes : read->size());
-    if (is_copy) return write(at, *read);
-    if (offset() < size) return Status::ok();
-    if (auto hashes = hasher_.finish(); hash_file(hashes.blocks, size) == entry(done_).hash) {
+    if (part_ != nullptr) {
+      Status written = write(at, *read);
+      if (is_copy || written.code() != RAFTCS_ERR_CORRUPT) return written;
+    } else if (offset() < size) {
+      return Status::ok();
+    } else if (auto hashes = hasher_.finish();
+               hash_file(hashes.blocks, size) == entry(done_).hash) {
       if (path != staged(done_)) {
         RCS_TRY(remove_if_there(fs_, staged(done_)));
         RCS_TRY(fs_.link(path, staged(done_)));

@@ -56,7 +56,9 @@ class DirectoryCopy final : public CheckpointReceiver {
   bool is_hole(size_t file, uint64_t at) const { return entry(file).hole_from(at).begin <= at; }
   bool needs_fetch() const { return source_ == nullptr && (offset() > 0 || !is_local(done_)); }
   Status settle();
+  Result<bool> can_link(const std::string& candidate) const;
   Status read_local(uint64_t* budget_bytes);
+  Status create_part();
   Status write(uint64_t at, std::span<const uint8_t> data);
   Status end_file();
   void file_done(BlockHasher::Hashes hashes);

@@ -1,5 +1,6 @@
 // directory_test.cpp: sealing, reading, receiving and pruning the checkpoints of a directory.
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <functional>
@@ -447,6 +448,37 @@ TEST_F(DirectoryReceiving, ReusesLocalFilesUnlessTheyAreCorrupt) {
   expect_to_fetch(kNewBytes);
   ASSERT_TRUE(own.disk.cut(first + "/sub/2.sst", 5));
   expect_to_fetch(kAllBytes);
+}
+
+// The simulated disk has no modes.
+TEST_F(DirectoryReceiving, LeavesTheModesOfAnEarlierCheckpointAlone) {
+  const auto fs = sys::posix_file_system();
+  const DirectoryRoot root{testing::TempDir() + "directory_modes_" + std::to_string(getpid())};
+  const auto file_at = [&](uint64_t index) {
+    return files_in(root.checkpoint({index, id_.manifest})) + "/3.sst";
+  };
+  const auto bytes_fetched = [&](uint64_t index, uint16_t mode) {
+    CopyList list = sender_->list();
+    for (CopyList::File& file : list.files) file.mode = mode;
+    const auto copy = DirectoryCopy::begin(*fs, root, index, std::move(list)).value();
+    while (!copy->is_complete()) {
+      const std::vector<Piece> requests = copy->next(5'000).value();
+      for (const Piece& each : requests) EXPECT_TRUE(copy->take(reply_to(*sender_, each)).is_ok());
+    }
+    EXPECT_TRUE(copy->finish().is_ok());
+    return copy->progress().bytes;
+  };
+  EXPECT_GE(bytes_fetched(20, 0600), kAllBytes);
+  EXPECT_EQ(bytes_fetched(30, 0600), 0u);
+  EXPECT_EQ(bytes_fetched(40, 0755), 0u);
+  EXPECT_EQ(fs->info(file_at(20))->links, 2u);
+  EXPECT_EQ(fs->info(file_at(20))->mode, 0600);
+  EXPECT_EQ(fs->info(file_at(40))->mode, 0755);
+
+  for (const uint64_t index : {20u, 40u})
+    EXPECT_TRUE(put_file(*fs, file_at(index), "other", sys::OpenMode::read_write).is_ok());
+  EXPECT_EQ(bytes_fetched(50, 0640), 5'000u);
+  EXPECT_TRUE(remove_tree(*fs, root.path).is_ok());
 }
 
 TEST_F(DirectoryReceiving, RepairsTheSameCheckpointInPlace) {

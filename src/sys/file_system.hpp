@@ -59,7 +59,8 @@ class File {
   // For scrubbing. Later reads of this handle come from the disk, also where a process has mapped
   // the file, and evict nothing that others have cached. Requires: it was opened for reading.
   virtual void bypass_cache() {}
-  // The file has a hole from `offset` to the result, which may be past its end.
+  // The file has a hole from `offset` to the result, which may be past its end. This may sync the
+  // file. Requires: nothing writes the file between two calls.
   virtual uint64_t next_data(uint64_t offset) { return offset; }
 };
 

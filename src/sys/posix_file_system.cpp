@@ -24,6 +24,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -133,6 +134,7 @@ class PosixFile final : public File {
   }
 
   Status sync_data() override {
+    if (sync_for_holes_ && !sync_for_holes_->is_ok()) return *sync_for_holes_;  // PS-02
     for (;;) {
       if (::fdatasync(fd_.get()) == 0) return Status::ok();
       if (errno != EINTR) return failure(errno, "syncing", path_);
@@ -177,12 +179,21 @@ class PosixFile final : public File {
     if (!bypasses_cache_) (void)drop_cache();
   }
 
+  // Older OpenZFS reports data that is not synced as a hole.
   uint64_t next_data(uint64_t offset) override {
+    if (!sync_for_holes_) {
+      if (seek_data(offset) == offset) return offset;
+      sync_for_holes_ = sync_data();
+    }
+    return sync_for_holes_->is_ok() ? seek_data(offset) : offset;
+  }
+
+ private:
+  uint64_t seek_data(uint64_t offset) {
     const off_t found = ::lseek(fd_.get(), static_cast<off_t>(offset), SEEK_DATA);
     return found >= 0 ? static_cast<uint64_t>(found) : errno == ENXIO ? UINT64_MAX : offset;
   }
 
- private:
   // O_DIRECT reads whole blocks, into aligned memory.
   Result<size_t> read_uncached(uint64_t offset, void* out, size_t size) {
     struct alignas(kBlockBytes) Block {
@@ -218,6 +229,7 @@ class PosixFile final : public File {
   std::string path_;
   DirectWriter direct_;
   bool bypasses_cache_ = false;
+  std::optional<Status> sync_for_holes_;  // made before the first hole is reported
 };
 
 class DirectoryLock final : public FileSystem::Lock {

@@ -58,6 +58,7 @@ class File {
   virtual Status drop_cache() { return Status::ok(); }
   // For scrubbing. Later reads of this handle come from the disk, also where a process has mapped
   // the file, and evict nothing that others have cached. Requires: it was opened for reading.
+  // On btrfs they evict what they read, and a mapped page of a compressed file stays cached.
   virtual void bypass_cache() {}
   // The file has a hole from `offset` to the result, which may be past its end. This may sync the
   // file. Requires: nothing writes the file between two calls.

@@ -60,6 +60,13 @@ Status failed_read(int error, const std::string& path) {
   return lost ? Status(RAFTCS_ERR_CORRUPT, status.text()) : status;
 }
 
+// btrfs reads compressed and inline extents through the page cache, even with O_DIRECT.
+bool may_ignore_direct_reads(int fd) {
+  constexpr uint32_t kBtrfsMagic = 0x9123683E;
+  struct statfs volume;
+  return ::fstatfs(fd, &volume) == 0 && static_cast<uint32_t>(volume.f_type) == kBtrfsMagic;
+}
+
 class PosixFile final : public File {
  public:
   PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)), direct_(fd) {}
@@ -201,6 +208,11 @@ class PosixFile final : public File {
     };
     const size_t skip = offset % kBlockBytes, count = (skip + size + kBlockBytes - 1) / kBlockBytes;
     const auto blocks = std::make_unique_for_overwrite<Block[]>(count);
+    const auto evict = [&] {
+      (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset - skip),
+                            static_cast<off_t>(count * kBlockBytes), POSIX_FADV_DONTNEED);
+    };
+    if (may_ignore_direct_reads(fd_.get())) evict();
     ssize_t n = 0;
     do {
       n = ::pread(fd_.get(), blocks.get(), count * kBlockBytes, static_cast<off_t>(offset - skip));
@@ -213,8 +225,7 @@ class PosixFile final : public File {
     // The end of the file, a short read, or a disk with larger blocks.
     (void)::fcntl(fd_.get(), F_SETFL, 0);
     bypasses_cache_ = false;
-    (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset - skip),
-                          static_cast<off_t>(count * kBlockBytes), POSIX_FADV_DONTNEED);
+    evict();
     const Result<size_t> read = read_at(offset, out, size);
     bypass_cache();
     return read;

@@ -44,10 +44,8 @@ class CallWatch {
   // Records that the node must skip this call from its next start on. Returns BAD_STATE if the node
   // has not halted at this call.
   virtual Status skip(const std::string& service, Index entry, const SkipWish& wish) = 0;
-  // The read fence of a decoupled service (read_fence.hpp); 0 if it has none. It is durable when
-  // store_fence() returns.
+  // The read fence of a decoupled service (read_fence.hpp) at this node's start; 0 if it had none.
   virtual Index stored_fence(ServiceNum service) const = 0;
-  virtual Status store_fence(ServiceNum service, Index entry) = 0;
 };
 
 }  // namespace raftcs::server

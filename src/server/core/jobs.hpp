@@ -29,6 +29,7 @@
 #include "wire/check_codec.hpp"
 #include "wire/client_messages.hpp"
 #include "wire/offers_codec.hpp"
+#include "wire/replica_codec.hpp"
 
 namespace raftcs::server {
 
@@ -317,6 +318,10 @@ struct MarkReseed {  // the directory begins anew at its next start, or not
 struct MarkDivergence {
   std::optional<storage::Divergence> divergence;  // none: remove the marker
 };
+struct StoreFence {  // core/read_fence.hpp
+  NodeId leader;
+  wire::PeerSkip consent;  // for the leader, once the fence is durable
+};
 struct UnmarkStaleFeeds {};  // storage/stale_feeds_mark.hpp
 struct BackupRead {  // for a client (backup/backups.hpp)
   uint64_t token = 0;
@@ -354,7 +359,8 @@ struct FilesSweep {  // of services that are not there any more; also closes all
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
-                 BackupRead, FilesRead, FilesScrub, FilesSweep, UnmarkStaleFeeds, MarkDivergence>;
+                 BackupRead, FilesRead, FilesScrub, FilesSweep, UnmarkStaleFeeds, MarkDivergence,
+                 StoreFence>;
 
 struct SnapshotWritten {
   Status status;
@@ -389,6 +395,10 @@ struct ReseedMarked {
 struct DivergenceMarked {
   Status status;
 };
+struct FenceStored {
+  Status status;
+  StoreFence job;
+};
 struct StaleFeedsUnmarked {
   Status status;
 };
@@ -416,6 +426,6 @@ struct FilesScrubbed {
 enum class FilesSwept : uint8_t { done, has_more_trash, failed };
 using SnapshotDone = std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten,
                                   Scrubbed, ReseedMarked, BackupPart, FilesWereRead, FilesScrubbed,
-                                  FilesSwept, StaleFeedsUnmarked, DivergenceMarked>;
+                                  FilesSwept, StaleFeedsUnmarked, DivergenceMarked, FenceStored>;
 
 }  // namespace raftcs::server

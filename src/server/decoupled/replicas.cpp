@@ -459,16 +459,12 @@ bool Replicas::was_committed_since_start(Index entry) const {
          (node_.serving() && entry > node_.view.serve_after);
 }
 
-Result<wire::PeerSkip::Kind> Replicas::fence_reads(ServiceNum service, Index entry) {
+wire::PeerSkip::Kind Replicas::fence_reads(ServiceNum service, Index entry) {
   ReadFence& fence = *read_fence(service);
   if (fence.has_passed(entry)) return wire::PeerSkip::Kind::read;
   if (!was_committed_since_start(entry)) return wire::PeerSkip::Kind::restarted;
   fence.raise(entry);
-  if (fence.has_passed(entry)) return wire::PeerSkip::Kind::read;
-  CallWatch* const calls = node_.environment.calls;
-  if (calls != nullptr && entry > calls->stored_fence(service))
-    RCS_TRY(calls->store_fence(service, entry));
-  return wire::PeerSkip::Kind::unread;
+  return fence.has_passed(entry) ? wire::PeerSkip::Kind::read : wire::PeerSkip::Kind::unread;
 }
 
 const std::shared_ptr<ReadFence>& Replicas::read_fence(ServiceNum service) {

@@ -84,7 +84,7 @@ class Replicas {
   // For skips.hpp.
   Status check_skip(ServiceNum service, Index entry) const;
   void propose_skip(ServiceNum service, Index entry);  // requires: serving, and check_skip()
-  Result<wire::PeerSkip::Kind> fence_reads(ServiceNum service, Index entry);
+  wire::PeerSkip::Kind fence_reads(ServiceNum service, Index entry);
   // Before query results leave: withholds those that may show a skipped command.
   void screen(std::vector<QueryDone>& queries);
 

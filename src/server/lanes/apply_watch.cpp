@@ -89,20 +89,9 @@ Status ApplyWatch::skip(const std::string& service, Index entry, const SkipWish&
 }
 
 Index ApplyWatch::stored_fence(ServiceNum service) const {
-  const std::lock_guard lock(mutex_);
   for (const auto& [entry, number] : fences_)
     if (number == to_string(service)) return entry;
   return {};
-}
-
-Status ApplyWatch::store_fence(ServiceNum service, Index entry) {
-  const std::lock_guard lock(mutex_);
-  storage::Skips fences = fences_;
-  std::erase_if(fences, [&](const auto& fence) { return fence.second == to_string(service); });
-  fences.emplace(entry, to_string(service));
-  RCS_TRY(storage::write_skips(fs_, directory_, fences, storage::kFencesName));
-  fences_ = std::move(fences);
-  return Status::ok();
 }
 
 Status ApplyWatch::begins(const rsm::CallPlace& place) {

@@ -48,7 +48,6 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   std::string way_past() const override;
   Status skip(const std::string& service, Index entry, const SkipWish& wish) override;
   Index stored_fence(ServiceNum service) const override;
-  Status store_fence(ServiceNum service, Index entry) override;
   bool any_on_trial() const override { return any_on_trial_; }
   void agreed_at(Index index) override;
   void agreed(uint64_t mark) override;
@@ -91,12 +90,11 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   std::function<Mono()> clock_;
   storage::CallNote note_;
   storage::History history_;
-  storage::Skips skips_;  // as read at startup
-  Status halt_;           // if not OK, the result of all calls from `halt_at_` on
+  storage::Skips skips_, fences_;  // as read at startup
+  Status halt_;                    // if not OK, the result of all calls from `halt_at_` on
   Index halt_at_;
   mutable std::mutex mutex_;  // guards the fields below
   PluginTrials trials_;
-  storage::Skips fences_;
   storage::NotedCall now_;
   Mono began_;
   bool call_in_progress_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "storage/skips.hpp"
 #include "storage/stale_feeds_mark.hpp"
 
 namespace raftcs::server {
@@ -31,6 +32,8 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
     return ReseedMarked{dir_.mark_reseed(mark->on), *mark};
   if (auto* mark = std::get_if<MarkDivergence>(&job))
     return DivergenceMarked{storage::write_divergence(fs_, directory_, mark->divergence)};
+  if (const auto* fence = std::get_if<StoreFence>(&job))
+    return FenceStored{store_fence(fence->consent.service, fence->consent.entry), *fence};
   if (std::holds_alternative<UnmarkStaleFeeds>(job))
     return StaleFeedsUnmarked{storage::unmark_stale_feeds(fs_, directory_)};
   if (auto* part = std::get_if<BackupRead>(&job)) return backups_.read(*part);
@@ -58,6 +61,17 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   if (written) done.written = *written;
   done.storage = dir_.stopped();
   return done;
+}
+
+// It writes even a fence that the file has, because the last sync may have failed.
+Status SnapshotLane::store_fence(ServiceNum service, Index entry) {
+  RCS_ASSIGN(fences, storage::read_skips(fs_, directory_, storage::kFencesName));
+  const std::string number = to_string(service);
+  for (const auto& fence : fences)
+    if (fence.second == number) entry = std::max(entry, fence.first);
+  std::erase_if(fences, [&](const auto& fence) { return fence.second == number; });
+  fences.emplace(entry, number);
+  return storage::write_skips(fs_, directory_, fences, storage::kFencesName);
 }
 
 // SN-13: a snapshot is complete when the state files that it names are here too, and stay. Until

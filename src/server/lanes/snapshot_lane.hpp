@@ -19,6 +19,7 @@ class SnapshotLane {
   SnapshotDone run(SnapshotJob& job, const std::function<bool()>& cancelled);
 
  private:
+  Status store_fence(ServiceNum service, Index entry);
   Result<std::vector<ServiceFiles>> lacking(const SnapshotWriteChunk& job);
   SnapshotWritten write(SnapshotWrite& job, const std::function<bool()>& cancelled);
   storage::DataDir& dir_;

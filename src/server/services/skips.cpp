@@ -56,14 +56,21 @@ void Skips::request(const AdminOrigin& origin, const nlohmann::json& args) {
   receive(node_.identity.node, {wire::PeerSkip::Kind::request, token, skip.service, skip.entry});
 }
 
+void Skips::consider(NodeId leader, wire::PeerSkip message) {
+  message.kind = replicas_.fence_reads(message.service, message.entry);
+  if (message.kind != wire::PeerSkip::Kind::unread) return answer(leader, message);
+  node_.out.snapshot.emplace_back(StoreFence{leader, message});
+}
+
 // A member that cannot store its fence stays silent, so the skip times out.
-void Skips::answer(NodeId leader, wire::PeerSkip message) {
-  const Result<wire::PeerSkip::Kind> kind = replicas_.fence_reads(message.service, message.entry);
-  if (!kind)
-    return node_.log_line(RAFTCS_LOG_WARNING, "this member cannot consent to the skip of entry " +
-                                                  to_string(message.entry) + ": " +
-                                                  kind.status().text());
-  message.kind = *kind;
+void Skips::fence_stored(const FenceStored& done) {
+  if (done.status.is_ok()) return answer(done.job.leader, done.job.consent);
+  node_.log_line(RAFTCS_LOG_WARNING, "this member cannot consent to the skip of entry " +
+                                         to_string(done.job.consent.entry) + ": " +
+                                         done.status.text());
+}
+
+void Skips::answer(NodeId leader, const wire::PeerSkip& message) {
   if (leader == node_.identity.node) return receive(leader, message);
   send(leader, message);
 }
@@ -71,7 +78,7 @@ void Skips::answer(NodeId leader, wire::PeerSkip message) {
 void Skips::receive(NodeId from, const wire::PeerSkip& message) {
   using Kind = wire::PeerSkip::Kind;
   const auto [kind, token, service, entry] = message;
-  if (kind == Kind::request) return answer(from, message);
+  if (kind == Kind::request) return consider(from, message);
   Skip* skip = waiting_.find(token);
   if (skip == nullptr || skip->service != service || skip->entry != entry) return;
   std::erase(skip->awaited, from);
@@ -96,7 +103,7 @@ void Skips::tick(Mono now) {
     clients_.answer(
         origin,
         skip.needs_force("member " + to_string(skip.awaited.front()) +
-                         " is unreachable, cannot write to its disk, or runs an earlier release"));
+                         " is unreachable, cannot write to its disk, or is busy with a snapshot"));
   poll_at_ = waiting_.empty() ? Mono::never() : now + kSkipPollNs;
 }
 

@@ -23,6 +23,7 @@ class Skips {
 
   void request(const AdminOrigin& origin, const nlohmann::json& args);  // requires: serving
   void receive(NodeId from, const wire::PeerSkip& message);
+  void fence_stored(const FenceStored& done);
   void tick(Mono now);
   Mono next() const { return poll_at_; }
 
@@ -37,7 +38,8 @@ class Skips {
   };
   Status check(const Skip& skip, bool force) const;
   void finish(const AdminOrigin& origin, const Skip& skip, bool force);
-  void answer(NodeId leader, wire::PeerSkip message);
+  void consider(NodeId leader, wire::PeerSkip message);
+  void answer(NodeId leader, const wire::PeerSkip& message);
   void send(NodeId to, const wire::PeerSkip& message);
 
   NodeState& node_;

@@ -86,6 +86,15 @@ TEST_F(Skips, ARestartedMemberWithoutAFenceServesUnansweredCommandsWhileIsolated
   EXPECT_TRUE(total(second_).starts_with("100"));
 }
 
+TEST_F(Skips, AMemberStoresItsFenceOffTheEventLoopAndThenConsents) {
+  fail_on({1, 2, 3});
+  c().slow_snapshots(second_, kNsPerSecond);
+  const Mono begun = c().now();
+  ASSERT_TRUE(skip().is_ok());
+  EXPECT_GE(c().now() - begun, kNsPerSecond);
+  EXPECT_TRUE(c().disk(second_).contents(c().options(second_).data_dir + "/fences"));
+}
+
 TEST_F(Skips, NeedForceIfAMemberCannotStoreItsFence) {
   fail_on({1, 2, 3});
   ASSERT_TRUE(

@@ -187,7 +187,6 @@ class SlowCall : public StandstillTest, public server::CallWatch {
   void has_state(uint64_t) override {}
   Status skip(const std::string&, Index, const server::SkipWish&) override { return Status::ok(); }
   Index stored_fence(ServiceNum) const override { return {}; }
-  Status store_fence(ServiceNum, Index) override { return Status::ok(); }
   bool runs = false;
 };
 

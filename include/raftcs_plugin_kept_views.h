@@ -30,6 +30,11 @@ struct raftcs_kept_views {
    * NOT_FOUND: the view is not kept, and nothing has changed. If the host drops the view's pages,
    * reads fail, and the query is repeated on an instance that lacks this extension. */
   raftcs_status_t (*use)(const raftcs_kept_views_t* views, uint64_t key);
+  /* Since 0.11, so check struct_size. hold is keep in the name of a holder, such as a paged result.
+   * Once all holders have released a view, the host drops it one minute after its last use or
+   * release, which leaves time for a retry. Repeating either call is harmless. */
+  raftcs_status_t (*hold)(const raftcs_kept_views_t* views, uint64_t key, uint64_t holder);
+  void (*release)(const raftcs_kept_views_t* views, uint64_t key, uint64_t holder);
 };
 
 #ifdef __cplusplus

@@ -52,7 +52,10 @@ class Pager {
 
   Paging finish(const Prepared& one) {
     if (parts().empty()) begin_first(one);
-    if (!is_cut_) end(engine_.changes());
+    if (!is_cut_) {
+      end(engine_.changes());
+      parts().back().end = Part::End::result;
+    }
     return std::move(paging_);
   }
 
@@ -174,19 +177,21 @@ void Parts::forget(int64_t now_ns) {
   while (!results_.empty() && results_.back().time_ns < now_ns - kForgottenNs) results_.pop_back();
 }
 
-bool Parts::add_part(std::string_view query, const Cursor& from, int64_t now_ns, Packer* out) {
+std::optional<Part::End> Parts::add_part(std::string_view query, const Cursor& from, int64_t now_ns,
+                                         Packer* out) {
   const std::lock_guard lock(mutex_);
   for (auto one = results_.begin(); one != results_.end(); ++one) {
     if (one->version != from.version || one->query != query) continue;
     while (!one->parts.empty() && one->parts.front().row < from.row) one->parts.pop_front();
     if (one->parts.empty() || one->parts.front().row != from.row) continue;
     out->append(one->parts.front().reply.str());
+    const Part::End end = one->parts.front().end;
     one->time_ns = now_ns;
     results_.splice(results_.begin(), results_, one);
     if (one->parts.size() == 1) results_.pop_front();  // a retry can use the kept view
-    return true;
+    return end;
   }
-  return false;
+  return std::nullopt;
 }
 
 }  // namespace sql

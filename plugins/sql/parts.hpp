@@ -10,6 +10,7 @@
 
 #include <list>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,8 +20,11 @@
 namespace sql {
 
 struct Part {
+  enum class End : uint8_t { cursor, result };
+
   int64_t row = 0;  // its first one
   Packer reply;
+  End end = End::cursor;
 };
 
 // Where a result begins or continues.
@@ -47,7 +51,8 @@ class Parts {
   // `query`: all that its result depends on.
   void keep(std::string query, uint32_t version, std::vector<Part> parts, int64_t now_ns);
   // Adds the reply that starts at the cursor, if it is here. Earlier parts are no longer needed.
-  bool add_part(std::string_view query, const Cursor& from, int64_t now_ns, Packer* out);
+  std::optional<Part::End> add_part(std::string_view query, const Cursor& from, int64_t now_ns,
+                                    Packer* out);
   // Evicts the results that were not read recently.
   void forget(int64_t now_ns);
 

@@ -136,8 +136,9 @@ class SqlService : public raftcs_sm::FilesMachine {
   void run(Run asked, const Query* query, Packer* out);
   uint32_t version() const;
   // A view's key is the version of its database. Both return false if there is no such view.
-  bool keep_view(uint32_t key) const { return views_ && views_->keep(views_, key) == RAFTCS_OK; }
+  bool hold_view(uint32_t key, uint64_t holder) const;
   bool use_view(int64_t key) const;
+  void release_view(int64_t key, uint64_t holder) const;
 
   // service_commits.cpp
   void admit(const Command& command, std::string_view sender);

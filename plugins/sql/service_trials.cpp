@@ -123,7 +123,8 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
     trial->steps = *steps_run;
     trial->last_exchange = exchange_hash(query.data, outcome.reply);
     // Cheap steps run again instead. That holds no old pages, and fresher reads conflict less.
-    trial->has_view = only_reads && trial->is_costly() && keep_view(trial->version);
+    trial->has_view = only_reads && trial->is_costly() && hold_view(trial->version, program.name);
+    if (trial->has_view) release_view(trial->version, program.name);  // a trial lasts no longer
   }
   trials_->give_back(std::move(trial), query.time_ns);
   if (outcome.code != kDone) throw Refusal(std::move(outcome));

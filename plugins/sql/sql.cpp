@@ -294,7 +294,11 @@ void SqlService::run_query(Run asked, const Query& query, Packer* out) {
   Cursor& from = asked.from;
   if (views_ == nullptr) from.first_rows = 0;
   if (from.row > 0) {
-    if (parts_->add_part(asked.identity(), from, query.time_ns, out)) return;
+    const std::string identity = asked.identity();
+    if (const auto end = parts_->add_part(identity, from, query.time_ns, out)) {
+      if (*end == Part::End::result) release_view(from.version, hash_of(identity));
+      return;
+    }
     if (from.version != version() && !use_view(from.version) && from.digest.empty())
       throw Refusal{kChanged, "\x90"};
   }
@@ -321,9 +325,27 @@ void SqlService::run(Run asked, const Query* query, Packer* out) {
     auto [parts, is_paged] = result_in_parts(*engine_, sql, parameters, asked.from, now, *out);
     *out = std::move(parts[0].reply);
     parts.erase(parts.begin());
-    if (is_paged) keep_view(now);
+    if (is_paged)
+      hold_view(now, hash_of(asked.identity()));
+    else if (asked.from.row > 0)
+      release_view(asked.from.version, hash_of(asked.identity()));
     if (!parts.empty()) parts_->keep(asked.identity(), now, std::move(parts), query->time_ns);
   }
+}
+
+// During an upgrade, this file may run in a node whose views have no holders.
+static bool has_view_holders(const raftcs_kept_views_t* views) {
+  return views != nullptr && views->struct_size > offsetof(raftcs_kept_views_t, release);
+}
+
+bool SqlService::hold_view(uint32_t key, uint64_t holder) const {
+  if (views_ == nullptr) return false;
+  return (has_view_holders(views_) ? views_->hold(views_, key, holder)
+                                   : views_->keep(views_, key)) == RAFTCS_OK;
+}
+
+void SqlService::release_view(int64_t key, uint64_t holder) const {
+  if (has_view_holders(views_)) views_->release(views_, static_cast<uint64_t>(key), holder);
 }
 
 bool SqlService::use_view(int64_t key) const {

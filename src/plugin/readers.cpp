@@ -76,10 +76,22 @@ class Readers::Reader {
     store_->begin_on(std::move(view));
   }
   static raftcs_status_t keep_view(const raftcs_kept_views_t* views, uint64_t key) {
+    return keep_for(views, key, std::nullopt);
+  }
+  static raftcs_status_t hold_view(const raftcs_kept_views_t* views, uint64_t key,
+                                   uint64_t holder) {
+    return keep_for(views, key, holder);
+  }
+  static void release_view(const raftcs_kept_views_t* views, uint64_t key, uint64_t holder) {
+    const Reader& self = *static_cast<Reader*>(views->ctx);
+    if (self.view_ != nullptr) self.kept_.release(key, holder, self.time_ns_);
+  }
+  static raftcs_status_t keep_for(const raftcs_kept_views_t* views, uint64_t key,
+                                  KeptViews::Holder holder) {
     const Reader& self = *static_cast<Reader*>(views->ctx);
     if (self.view_ == nullptr) return RAFTCS_ERR_BAD_STATE;
     try {
-      return self.kept_.keep(key, self.view_, self.time_ns_) ? RAFTCS_OK : RAFTCS_ERR_BUSY;
+      return self.kept_.keep(key, self.view_, holder, self.time_ns_) ? RAFTCS_OK : RAFTCS_ERR_BUSY;
     } catch (const std::bad_alloc&) {
       return RAFTCS_ERR_NO_MEMORY;
     }
@@ -107,7 +119,8 @@ class Readers::Reader {
   Status trouble_;  // a state file error; the reader is then discarded
   StoreFiles files_;
   const LongCalls long_calls_;
-  const raftcs_kept_views_t keeping_{sizeof keeping_, 0, this, &kept_, &keep_view, &use_view};
+  const raftcs_kept_views_t keeping_{sizeof keeping_, 0,         this,       &kept_,
+                                     &keep_view,      &use_view, &hold_view, &release_view};
   const HostWith keeping_host_, host_;
   const std::unique_ptr<files::Store> store_;
   void* sm_ = nullptr;

@@ -35,9 +35,11 @@ class Places final : public raftcs_sm::FilesMachine {
     raftcs_sm::File file = files().open("places");
     if (query.data == "throws") throw raftcs_sm::Error(RAFTCS_ERR_INTERNAL, "as it was asked");
     if (query.data == "writes") file.write(0, "mine ");
+    const auto* views = static_cast<const raftcs_kept_views_t*>(
+        host()->extension(host(), RAFTCS_KEPT_VIEWS_EXTENSION));
+    if (query.data.starts_with("hold ")) views->hold(views, 1, query.data.size());
+    if (query.data.starts_with("free ")) views->release(views, 1, query.data.size());
     if (query.data.starts_with("keep ") || query.data.starts_with("use ")) {
-      const auto* views = static_cast<const raftcs_kept_views_t*>(
-          host()->extension(host(), RAFTCS_KEPT_VIEWS_EXTENSION));
       const uint64_t key = std::stoull(std::string(query.data.substr(4)));
       if ((query.data[0] == 'k' ? views->keep : views->use)(views, key) != RAFTCS_OK)
         return answer.reply(0, "not kept");
@@ -191,6 +193,20 @@ TEST(Readers, CommandsAloneExpireAKeptView) {
   ++served.time_ns;
   served.command();
   EXPECT_EQ(ask(), "not kept");
+}
+
+TEST(Readers, KeepAViewForAMinuteAfterItsLastHolder) {  // kReleasedNs
+  Served served;
+  const auto use_after = [&](DurationNs pause_ns) {
+    served.time_ns += pause_ns;
+    served.command();
+    return served.ask("use 1");
+  };
+  for (const char* query : {"hold one", "hold another", "free one", "free one"}) served.ask(query);
+  EXPECT_EQ(use_after(KeptViews::kUnusedNs), "2");
+  served.ask("free another");
+  EXPECT_EQ(use_after(KeptViews::kReleasedNs), "2");
+  EXPECT_EQ(use_after(KeptViews::kReleasedNs + 1), "not kept");
 }
 
 TEST(Readers, AQueryIsRepeatedIfItsKeptViewHasLostItsPages) {

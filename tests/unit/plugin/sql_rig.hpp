@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstring>
 #include <map>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -286,12 +287,19 @@ inline std::string shown(const Answer& answer) {
 
 // The extension of a host that drops each view at once.
 struct DroppedViews : raftcs_kept_views_t {
-  DroppedViews() : raftcs_kept_views_t{sizeof(raftcs_kept_views_t), 0, nullptr, this, {}, {}} {
-    keep = [](const raftcs_kept_views_t*, uint64_t) -> raftcs_status_t { return RAFTCS_OK; };
+  DroppedViews() : raftcs_kept_views_t{sizeof(raftcs_kept_views_t), 0, this, this, {}, {}, {}, {}} {
+    hold = [](const raftcs_kept_views_t* views, uint64_t key, uint64_t holder) -> raftcs_status_t {
+      static_cast<DroppedViews*>(views->ctx)->held.emplace(key, holder);
+      return RAFTCS_OK;
+    };
+    release = [](const raftcs_kept_views_t* views, uint64_t key, uint64_t holder) {
+      static_cast<DroppedViews*>(views->ctx)->held.erase({key, holder});
+    };
     use = [](const raftcs_kept_views_t*, uint64_t) -> raftcs_status_t {
       return RAFTCS_ERR_NOT_FOUND;
     };
   }
+  mutable std::set<std::pair<uint64_t, uint64_t>> held;  // key and holder
 };
 
 class Database : public Machine {

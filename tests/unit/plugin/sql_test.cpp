@@ -413,6 +413,22 @@ TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptByt
   EXPECT_EQ(db.ask({"select a from t", "select 1"}).substr(0, 1), "5");  // kResultBytesMax
 }
 
+TEST(Sql, AFinishedResultReleasesItsView) {
+  const sql_rig::DroppedViews views;
+  Database db({}, {}, &views);
+  db.run({"create table t(a)", "insert into t values (1), (2), (3)"});
+  const std::string two_parts = "select zeroblob(4500000) from t";
+  Reading cached(&db, two_parts, 1), computed_again(&db, two_parts, 2);
+  for (Reading* one : {&cached, &computed_again}) ASSERT_EQ(one->next(), 0);
+  EXPECT_EQ(views.held.size(), 2u);
+  ASSERT_EQ(cached.next(), 0);
+  EXPECT_EQ(views.held.size(), 1u);
+  db.time_ns += 31'000'000'000;
+  ASSERT_EQ(computed_again.next(), 0);
+  EXPECT_EQ(computed_again.rows, 3);
+  EXPECT_TRUE(views.held.empty());
+}
+
 // A page of a query's result, from the packed cursor on.
 struct Page {
   Page(Database& db, const std::string& select, const std::string& from = {"\x92\x0a\x00", 3}) {

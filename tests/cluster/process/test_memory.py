@@ -4,11 +4,25 @@ import os
 import re
 import time
 import unittest
+from contextlib import suppress
+from pathlib import Path
 
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
 from rig import support
+
+import raftcs
+from raftcs import sql
 
 LATE_MAIN = os.path.join(support.BUILD, 'tests/cluster/process', 'late_main.so')
 LATE_S = 0.5  # longer than any delay that late_main.so adds
+
+
+def statuses_of_children(pid: int) -> list[str]:
+    found = []
+    for path in Path('/proc').glob('[0-9]*/status'):
+        with suppress(OSError):  # the process has exited
+            found.append(path.read_text(errors='replace'))
+    return [status for status in found if f'\nPPid:\t{pid}\n' in status and 'VmHWM' in status]
 
 
 class Memory(unittest.TestCase):
@@ -32,6 +46,23 @@ class Memory(unittest.TestCase):
                 self.assertLess(time.monotonic(), deadline, 'no huge pages')
                 load = cluster.cli('kv', 'load', '--verify-none', stdin=lines, timeout_ms=60000)
                 self.assertEqual(load.returncode, 0, load.stderr)
+
+    def test_sql_reuses_the_memory_of_its_last_scan(self) -> None:
+        with support.Cluster(1, plugins=('sql.so',)) as cluster:
+            support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
+            with raftcs.Client(cluster.endpoints) as client:
+                db = sql.connect(client, 'sql', isolation_level=None)
+                db.executescript("""
+                    create table t(id integer primary key, n, b);
+                    with recursive s(i) as (select 1 union all select i + 1 from s limit 12000)
+                    insert into t select i, 0, zeroblob(1000) from s""")
+                for total in range(40):
+                    self.assertEqual(db.execute('select sum(n) from t').fetchall(), [(total,)])
+                    db.execute('update t set n = n + 1 where id = 1')
+                db.close()
+            peaks_kib = [int(re.search(r'VmHWM:\s+(\d+)', status)[1])
+                         for status in statuses_of_children(cluster.servers[1].process.pid)]
+            self.assertLess(max(peaks_kib), 160 << 10)
 
 
 class WhoLooksAtTheSize(unittest.TestCase):

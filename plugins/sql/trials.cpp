@@ -60,8 +60,10 @@ void Trials::give_back(std::unique_ptr<Trial> trial, int64_t now_ns) {
   const size_t bytes = trial->engine.memory_bytes();
   trial->engine.files().detach();
   const std::lock_guard lock(mutex_);
-  all_.push_front({std::move(trial), bytes, now_ns});
+  all_.push_front({std::move(trial), bytes, now_ns,
+                   Sweeper::Clock::now() + std::chrono::nanoseconds(kForgottenNs)});
   bytes_ += bytes;
+  sweeper_.start([this] { return sweep(); });
   while (all_.size() > kTrialsMax || (bytes_ > kBytesMax && all_.size() > 1))
     remove(std::prev(all_.end()));
 }
@@ -76,6 +78,13 @@ void Trials::forget(int64_t now_ns) {
   const std::lock_guard lock(mutex_);
   while (!all_.empty() && all_.back().used_ns < now_ns - kForgottenNs)
     remove(std::prev(all_.end()));
+}
+
+Sweeper::Clock::time_point Trials::sweep() {
+  const std::lock_guard lock(mutex_);
+  const auto now = Sweeper::Clock::now();
+  while (!all_.empty() && all_.back().abandoned_at <= now) remove(std::prev(all_.end()));
+  return all_.empty() ? now + std::chrono::nanoseconds(kForgottenNs) : all_.back().abandoned_at;
 }
 
 }  // namespace sql

@@ -14,6 +14,7 @@
 #include "engine.hpp"
 #include "results.hpp"
 #include "shared_cache.hpp"
+#include "sweeper.hpp"
 
 namespace sql {
 
@@ -74,13 +75,16 @@ class Trials {
     std::unique_ptr<Trial> trial;
     size_t bytes;
     int64_t used_ns;
+    Sweeper::Clock::time_point abandoned_at;  // if no query comes, and so no cluster time
   };
   using Place = std::list<Idle>::iterator;
   std::unique_ptr<Trial> remove(Place place);
+  Sweeper::Clock::time_point sweep();
 
   std::mutex mutex_;
   std::list<Idle> all_;  // most recently used first
   size_t bytes_ = 0;
+  Sweeper sweeper_;  // last, so that its thread ends first
 };
 
 // The trial of the write lock's holder, which may have gigabytes in scratch files. Any instance of

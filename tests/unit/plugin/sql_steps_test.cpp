@@ -1,8 +1,10 @@
 // sql_steps_test.cpp: optimistic transactions, whose programs read results between statements.
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <optional>
 
+#include "plugins/sql/sweeper.hpp"
 #include "sql_rig.hpp"
 
 namespace raftcs::plugin::TEST_FILE {
@@ -241,6 +243,32 @@ TEST_F(SqlSteps, AMemberCachesFewTransactionsForAMinute) {  // kTrialsMax, kForg
   begins("new");
   EXPECT_FALSE(goes_on("n2"));
   EXPECT_TRUE(goes_on("new"));
+}
+
+TEST_F(SqlSteps, AThreadExpiresTransactionsWhileNoQueryComes) {
+  const auto threads = [] {
+    std::set<std::string> all;
+    for (const auto& each : std::filesystem::directory_iterator("/proc/self/task"))
+      all.insert(each.path().string());
+    return all;
+  };
+  const auto before = threads();
+  go_on({{"select count(*) from t"}}, 0);
+  EXPECT_FALSE(std::ranges::includes(before, threads()));
+}
+
+TEST(SqlSweeper, SweepsWhenDueAndStopsAtOnce) {
+  std::atomic<int> sweeps = 0;
+  {
+    sql::Sweeper sweeper;
+    sweeper.start([&] {
+      const bool is_last = ++sweeps >= 3;
+      sweeps.notify_all();
+      return sql::Sweeper::Clock::now() + std::chrono::hours(is_last ? 24 : 0);
+    });
+    for (int seen = 0; seen < 3; seen = sweeps) sweeps.wait(seen);
+  }
+  EXPECT_EQ(sweeps.load(), 3);
 }
 
 TEST_F(SqlSteps, ParsedSchemasCountAgainstTheCache) {  // kBytesMax

@@ -1,6 +1,7 @@
 // row_access.hpp: reads and writes the rows of a table, for methods and for tools alike.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,6 +42,8 @@ class RowWriter {
                Overlay* rows) {
     return replace(table, stored_key, stored, std::nullopt, rows);
   }
+
+  std::array<std::string*, 3> buffers() { return {&canonical_, &stored_, &replaced_}; }
 
   IndexWriter indexes;  // the owner loads it, and begins and finishes each transaction
 

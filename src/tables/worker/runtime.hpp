@@ -3,6 +3,8 @@
 // Its only state is the overlay of the transactions that it has produced. No I/O, clock or thread.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <functional>
 #include <optional>
 #include <string>
@@ -31,7 +33,20 @@ class Runtime {
   CallResult run_query(const Batch& batch, const store::Tree& applied, const Call& call,
                        CallDeadline deadline);
 
+  // Calls reuse these buffers, which keep the size of the largest value. Use them between batches.
+  bool has_buffer_above(size_t bytes) {
+    return std::ranges::any_of(
+        value_buffers(), [bytes](const std::string* each) { return each->capacity() > bytes; });
+  }
+  void free_buffers() {
+    for (std::string* each : value_buffers()) std::string().swap(*each);
+  }
+
  private:
+  std::array<std::string*, 6> value_buffers() {
+    const auto [canonical, stored, replaced] = buffers_.writer.buffers();
+    return {&argument_array_, &buffers_.key, &buffers_.row, canonical, stored, replaced};
+  }
   bool has_lost_tables() const {
     return deadline_.lease != nullptr && deadline_.lease->has_ended();
   }

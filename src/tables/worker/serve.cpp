@@ -2,11 +2,16 @@
 #include "tables/worker/serve.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 
 #include "sys/clock.hpp"
+#include "sys/free_memory.hpp"
 
 namespace raftcs::tables {
 namespace {
+
+constexpr size_t kLargeCallBytes = 256 << 10;
+constexpr int kWorkerIdleMs = 5;  // a worker with a queue of calls gets the next batch sooner
 
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
@@ -65,7 +70,18 @@ Status BatchServer::greet(std::span<const raftcs_sm_type_t* const> types,
   return link_.send(encode(hello)) ? Status::ok() : link_closed();
 }
 
+// A node may have hundreds of workers, so an idle one must not keep the memory of a large call.
 Status BatchServer::serve_batch() {
+  RCS_ASSIGN(result_bytes, answer_batch());
+  if (result_bytes <= kLargeCallBytes && !runtime_->has_buffer_above(kLargeCallBytes))
+    return Status::ok();
+  if (pollfd next{link_.fd(), POLLIN, 0}; ::poll(&next, 1, kWorkerIdleMs) > 0) return Status::ok();
+  runtime_->free_buffers();
+  sys::return_free_memory();
+  return Status::ok();
+}
+
+Result<size_t> BatchServer::answer_batch() {
   const CheckScope scope(checks_.get());
   Bytes message;
   if (!link_.receive(&message)) return link_closed();
@@ -77,7 +93,8 @@ Status BatchServer::serve_batch() {
   const Bytes results =
       encode(run_batch(*runtime_, batch, {*memory_, batch.root}, *progress_), batch.cluster_level);
   RCS_TRY(checks_->status());
-  return link_.send(results) ? Status::ok() : link_closed();
+  if (!link_.send(results)) return link_closed();
+  return results.size();
 }
 
 Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,

@@ -36,6 +36,8 @@ class BatchServer {
   void report_late_error() { ++progress_->late_errors; }
 
  private:
+  Result<size_t> answer_batch();  // returns the size of the results
+
   WorkerLink& link_;
   std::shared_ptr<Progress> progress_;
   std::shared_ptr<store::Memory> memory_;

@@ -33,6 +33,11 @@ BLOBS = '''
                 if key % kept_every != 0:
                     del self.rows[key]
 
+        @raftcs.command
+        def put(self, ctx: raftcs.Context, row: bytes) -> int:
+            self.rows[0] = row
+            return os.getpid()
+
         @raftcs.query
         def row(self, key: int) -> bytes:
             return self.rows[key]
@@ -97,6 +102,20 @@ class Plugins(unittest.TestCase):
                 return service['memory_bytes'] == resident_bytes(server.process.pid)
             support.wait_until(is_reported, 'the real figure in the status')
             self.assertEqual(blobs.row(7992), b'r' * 3500)
+
+    def test_a_worker_frees_its_buffers_after_a_large_call(self) -> None:
+        with blobs_cluster() as cluster:
+            cluster.found()
+            blobs = cluster.connect().service('blobs')
+            status = Path(f'/proc/{blobs.put(b"small")}/status')
+
+            def private_bytes() -> int:
+                return int(status.read_text().split('RssAnon:')[1].split()[0]) << 10
+            before = private_bytes()
+            for row in (b'a', b'b'):
+                blobs.put(row * 1_000_000)
+            # The last write stays until the next batch.
+            support.wait_until(lambda: private_bytes() < before + 3 * MIB, 'freed buffers')
 
     def test_no_memory_file_of_a_worker_accepts_a_write(self):
         with blobs_cluster() as cluster:

@@ -162,6 +162,10 @@ bool ChildProcess::is_running() const {
   return ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0 && found.si_pid == 0;
 }
 
+void ChildProcess::kill() const {
+  if (is_running()) ::kill(-pid_, SIGKILL);
+}
+
 bool ChildProcess::has_outgrown(uint64_t bytes) {
   if (limits_.memory_bytes != 0 && bytes > limits_.memory_bytes) is_outgrown_ = true;
   return is_outgrown_;

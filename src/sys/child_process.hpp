@@ -64,6 +64,7 @@ class ChildProcess {
   bool has_ended();
   // Kills the child and waits for it, unless a debugger holds it. It is then reaped later.
   void end();
+  void kill() const;  // [any thread] does not wait
   bool is_traced() const { return inspect_process_tree(pid_).is_traced; }
   uint64_t memory_bytes() const { return memory_bytes_; }  // [any thread] as last measured
   // Measures now, without waiting for the watcher. Returns false if the child had to be killed.

@@ -132,7 +132,8 @@ std::vector<MemoryUsage> usage_of_each_limit(const std::string& root) {
     all.push_back({.used_bytes = *used,
                    .limit_bytes = group.bytes,
                    .source = "the cgroup",
-                   .counts_children = true});
+                   .counts_children = true,
+                   .is_cgroup = true});
   }
   std::erase_if(all, [](const MemoryUsage& each) {
     return each.limit_bytes == 0 || each.limit_bytes == kNoMemoryLimit;

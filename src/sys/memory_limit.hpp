@@ -27,6 +27,7 @@ struct MemoryUsage {
   uint64_t limit_bytes = kNoMemoryLimit;
   const char* source = "";       // what sets the limit, for messages
   bool counts_children = false;  // the memory of child processes is part of `used_bytes`
+  bool is_cgroup = false;        // at whose limit the kernel may kill all processes together
 
   uint64_t free_bytes() const { return used_bytes < limit_bytes ? limit_bytes - used_bytes : 0; }
   double share() const {

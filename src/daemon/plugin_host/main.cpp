@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -72,8 +73,17 @@ void leave_stopping_to_the_node() {
   for (const int each : {SIGTERM, SIGINT, SIGHUP}) signal(each, SIG_IGN);
 }
 
+// The kernel must kill this process before the node, whose score it has inherited.
+void score_above_the_node() {
+  constexpr int kScoreStep = 500, kScoreMax = 1000;
+  int score = 0;
+  std::ifstream("/proc/self/oom_score_adj") >> score;
+  std::ofstream("/proc/self/oom_score_adj")
+      << std::clamp(score + kScoreStep, kScoreStep, kScoreMax);
+}
+
 void bound_memory(unsigned long long bytes) {
-  std::ofstream("/proc/self/oom_score_adj") << "500";
+  score_above_the_node();
   if (bytes == 0) return;
   // Java sizes its heap by the machine, and would pass the limit before it collects garbage.
   const std::string heap = "-Xmx" + std::to_string(bytes / 1024 * 3 / 5) + "k";

@@ -74,6 +74,7 @@ struct NodeEnvironment {
   std::function<std::optional<sys::MemoryUsage>()> memory_usage;  // may be empty
   std::function<uint64_t()> unsent_bytes;                         // to all clients; may be empty
   std::function<std::vector<WorkerProcess>()> list_workers;       // of table services; may be empty
+  std::function<void(int pid)> kill_worker;                       // a listed one; may be empty
 };
 
 struct NodeEffects {

@@ -8,7 +8,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr int kMemoryWarnPercent = 90, kMemoryClearPercent = 85;
+constexpr int kMemoryWarnPercent = 90, kMemoryClearPercent = 85, kMemoryKillPercent = 95;
 
 }  // namespace
 
@@ -20,6 +20,17 @@ bool is_memory_low(const sys::MemoryUsage& usage, bool had_warning) {
 bool are_workers_to_blame(const sys::MemoryUsage& usage, uint64_t worker_bytes,
                           uint64_t node_bytes) {
   return usage.counts_children && worker_bytes > node_bytes && worker_bytes >= usage.used_bytes / 4;
+}
+
+bool is_cgroup_nearly_full(const sys::MemoryUsage& usage) {
+  return usage.is_cgroup && usage.share() * 100 >= kMemoryKillPercent;
+}
+
+DurationNs memory_poll_ns(const sys::MemoryUsage& usage, bool has_workers) {
+  constexpr uint64_t kLeakBytesPerMs = 512 << 10, kPollMinMs = 50, kPollMaxMs = 5'000;
+  const uint64_t pause_ms =
+      usage.is_cgroup && has_workers ? usage.free_bytes() / kLeakBytesPerMs : kPollMaxMs;
+  return static_cast<DurationNs>(std::clamp(pause_ms, kPollMinMs, kPollMaxMs)) * kNsPerMs;
 }
 
 // The text omits the present usage, because each new text is logged and published.

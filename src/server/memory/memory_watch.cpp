@@ -27,10 +27,23 @@ std::string MemoryWatch::find_blamed_service(const sys::MemoryUsage& usage) cons
   return {};
 }
 
+void MemoryWatch::kill_largest_worker(ServiceNum service) {
+  std::vector<WorkerProcess> workers = node_.environment.list_workers();
+  std::erase_if(workers, [service](const WorkerProcess& each) { return each.service != service; });
+  const auto largest = std::ranges::max_element(workers, {}, &WorkerProcess::memory_bytes);
+  if (largest == workers.end() || !node_.environment.kill_worker) return;
+  node_.log_line(
+      RAFTCS_LOG_WARNING,
+      "the cgroup is nearly out of memory, so the node kills the largest worker of service '" +
+          blamed_service_ + "', process " + std::to_string(largest->pid) +
+          ". Correct its memory leak, or give the node more memory");
+  node_.environment.kill_worker(largest->pid);
+}
+
 void MemoryWatch::tick(Mono now) {
-  constexpr DurationNs kUsagePollNs = 5 * kNsPerSecond;
-  poll_at_ = now + kUsagePollNs;
   const std::optional<sys::MemoryUsage> measured = node_.environment.memory_usage();
+  poll_at_ = now + memory_poll_ns(measured.value_or(sys::MemoryUsage()),
+                                  !worker_memory_by_service(node_).empty());
   if (!measured) return;
   usage_ = measured;
   const bool had_warning = node_.has(Trouble::low_memory);
@@ -38,6 +51,8 @@ void MemoryWatch::tick(Mono now) {
   node_.set_warning(Trouble::low_memory,
                     low_memory_warning(*measured, had_warning, blamed_service_),
                     "memory use is no longer near its limit");
+  if (!blamed_service_.empty() && is_cgroup_nearly_full(*measured))
+    kill_largest_worker(node_.services.at(blamed_service_).num);
 }
 
 }  // namespace raftcs::server

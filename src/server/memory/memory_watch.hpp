@@ -1,4 +1,6 @@
-// memory_watch.hpp: polls the node's memory usage for its health and metrics.
+// memory_watch.hpp: polls the node's memory usage for its health and metrics. Near the limit of a
+// cgroup it kills a leaking worker, because with memory.oom.group the kernel would kill the node
+// too.
 //
 // Threads: none.
 #pragma once
@@ -26,6 +28,7 @@ class MemoryWatch {
 
  private:
   std::string find_blamed_service(const sys::MemoryUsage& usage) const;
+  void kill_largest_worker(ServiceNum service);
 
   NodeState& node_;
   Mono poll_at_;

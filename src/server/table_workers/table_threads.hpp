@@ -25,6 +25,7 @@ class TableThreads {
   void sweep();  // joins the finished threads of dropped services
   void stop();
   std::vector<WorkerProcess> list_workers() const { return registry_->list(); }
+  void kill_worker(int pid) const { registry_->kill(pid); }
 
   // See BatchDispatcher.
   int fd() const { return batches_.fd(); }

@@ -33,6 +33,12 @@ class WorkerRegistry {
     return taken.mapped();
   }
 
+  void kill(int pid) const {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [process, worker] : workers_)
+      if (worker.pid == pid) process->kill();
+  }
+
   std::vector<WorkerProcess> list() const {
     const std::lock_guard lock(mutex_);
     std::vector<WorkerProcess> all;

@@ -85,6 +85,15 @@ class Plugins(unittest.TestCase):
             cluster.must('snapshot')
             self.assertEqual(blobs.row(999), b'r' * 3500)
 
+    def test_a_worker_scores_above_its_node_for_the_oom_killer(self) -> None:
+        with blobs_cluster() as cluster:
+            server = cluster.servers[1] = cluster.server(1)
+            server.arguments[:0] = ['sh', '-c', 'echo 990 > /proc/$$/oom_score_adj; exec "$@"', '-']
+            server.start()
+            cluster.in_cluster.add(1)
+            worker = cluster.connect().service('blobs').pid()
+            self.assertEqual(Path(f'/proc/{worker}/oom_score_adj').read_text(), '1000\n')
+
     def test_an_idle_node_returns_memory(self):
         with blobs_cluster() as cluster:
             cluster.found()

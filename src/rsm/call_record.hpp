@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -29,6 +30,10 @@ inline bool can_be_skipped(std::string_view function) {
   return std::find(std::begin(kSkipped), std::end(kSkipped), function) != std::end(kSkipped);
 }
 
+// Makes the calls of one service's part of a node's snapshot, on any thread.
+using SnapshotCalls = std::function<raftcs_status_t(std::string_view function,
+                                                    const std::function<raftcs_status_t()>& call)>;
+
 class CallRecord {
  public:
   virtual ~CallRecord() = default;
@@ -36,6 +41,8 @@ class CallRecord {
   virtual Status begins(const CallPlace& place) = 0;
   // Returns the effective status. If that differs from `status`, `what` gets the reason.
   virtual raftcs_status_t ends(raftcs_status_t status, std::string* what) = 0;
+  // Fails if the service must not be asked for a snapshot. An empty result needs no recording.
+  virtual Result<SnapshotCalls> snapshot_calls(const CallPlace&) { return SnapshotCalls(); }
 };
 
 }  // namespace raftcs::rsm

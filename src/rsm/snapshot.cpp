@@ -60,15 +60,24 @@ class StateSnapshot final : public Snapshot {
                         service->capabilities, {}});
       return Status::ok();
     }
+    Result<SnapshotCalls> calls = SnapshotCalls();
+    if (service->calls != nullptr && !service->has_tables)  // tables run no code of the user here
+      calls = service->calls->snapshot_calls({"", Index(), service->name, service->type_id});
+    if (!calls)
+      return service->failure("snapshot_begin", head_.applied, calls.status().code(),
+                              calls.status().text());
+    if (!*calls) *calls = [](std::string_view, const auto& call) { return call(); };
     void* handle = nullptr;
     std::string what;
-    const raftcs_status_t status = service->call("snapshot_begin", Index(), &what, [&] {
-      return service->type->snapshot_begin(service->sm, &handle);
+    const raftcs_status_t status = (*calls)("snapshot_begin", [&] {
+      return service->call("snapshot_begin", Index(), &what, [&] {
+        return service->type->snapshot_begin(service->sm, &handle);
+      });
     });
     if (status != RAFTCS_OK) return service->failure("snapshot_begin", head_.applied, status, what);
     concurrent_ = concurrent_ && service->concurrent_snapshot();
     parts_.push_back({service, handle, service->apply_version, service->name, {},
-                      service->capabilities, service->callers});
+                      service->capabilities, service->callers, std::move(*calls)});
     return Status::ok();
   }
 
@@ -134,6 +143,7 @@ class StateSnapshot final : public Snapshot {
     std::optional<SnapshotApart> apart;
     std::optional<ServiceCapabilities> capabilities;
     std::optional<std::set<SessionNum>> callers;
+    SnapshotCalls calls{};
     std::optional<std::string> buffered{};  // its stream; `handle` has ended
   };
 
@@ -193,8 +203,10 @@ class StateSnapshot final : public Snapshot {
     writer.ctx = &stream;
     writer.write = &write_fn;
     std::string what;
-    const raftcs_status_t status = guarded(
+    const raftcs_status_t status = p.calls("snapshot_write", [&] {
+      return guarded(
         &what, [&] { return p.service->type->snapshot_write(p.service->sm, p.handle, &writer); });
+    });
     if (stream.is_stopped) return cancelled();
     if (p.service->has_tables && status == RAFTCS_ERR_CORRUPT) return corrupt_tables(p.name);
     if (status != RAFTCS_OK)

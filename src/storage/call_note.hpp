@@ -18,7 +18,7 @@
 
 namespace raftcs::storage {
 
-constexpr char kCallNoteName[] = "running";
+constexpr char kCallNoteName[] = "running", kSnapshotNoteName[] = "checkpointing";
 
 struct NotedCall {
   std::string function;

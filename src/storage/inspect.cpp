@@ -24,6 +24,7 @@ namespace {
 
 // Besides log and snapshots. The last six are of src/server.
 constexpr std::string_view kLasting[] = {kIdentityName, kSharedName, kCallNoteName, kHistoryName,
+                                         kSnapshotNoteName,
                                          kSkipsName,    "addresses", "restored",    "plugins",
                                          "passed",      "imported",  "code"};
 

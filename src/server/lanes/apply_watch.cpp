@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "server/lanes/crash_guard.hpp"
 #include "server/lanes/crash_rule.hpp"
 #include "storage/record.hpp"
 
@@ -34,9 +35,48 @@ ApplyWatch::ApplyWatch(rsm::TypeSource& types, sys::FileSystem& fs, const std::s
   if (auto skips = storage::read_skips(fs, directory)) skips_ = std::move(*skips);
   if (auto fences = storage::read_skips(fs, directory, storage::kFencesName))
     fences_ = std::move(*fences);
+  load_snapshot_note();
 }
 
-std::string ApplyWatch::last_end() const { return crash_report(note_); }
+// Kills hit long calls more often, so the next start tries a refused snapshot again.
+void ApplyWatch::load_snapshot_note() {
+  const std::string path = storage::join_path(directory_, storage::kSnapshotNoteName);
+  snapshot_note_ = std::make_shared<storage::CallNote>(fs_, path);
+  snapshot_report_ = crash_report(*snapshot_note_);
+  if (snapshot_note_->ends() < kLongCallCrashesMax) return;
+  fatal_snapshot_ = snapshot_note_->ended_in();
+  if (fs_.remove(path).is_ok()) snapshot_note_ = std::make_shared<storage::CallNote>(fs_, path);
+}
+
+std::string ApplyWatch::last_end() const {
+  const std::string report = crash_report(note_);
+  return report + (report.empty() || snapshot_report_.empty() ? "" : "; ") + snapshot_report_;
+}
+
+storage::NotedCall ApplyWatch::noted(const rsm::CallPlace& place) {
+  const std::string type(place.type);
+  rsm::TypeOrigin origin = types_.origin(type);
+  return {std::string(place.function),
+          place.entry,
+          std::string(place.service),
+          type,
+          std::move(origin.file),
+          std::move(origin.version),
+          origin.mark};
+}
+
+Result<rsm::SnapshotCalls> ApplyWatch::snapshot_calls(const rsm::CallPlace& place) {
+  storage::NotedCall of = noted(place);
+  if (fatal_snapshot_ && fatal_snapshot_->service == of.service &&
+      fatal_snapshot_->plugin_mark == of.plugin_mark)
+    return long_call_refusal();
+  return rsm::SnapshotCalls([this, watch = CheckpointWatch{snapshot_note_, std::move(of)}](
+                                std::string_view function, const auto& call) mutable {
+    const std::lock_guard lock(snapshot_mutex_);
+    watch.call.function = function;
+    return watch.run([&] { return Status(call(), ""); }).code();
+  });
+}
 
 std::optional<RunningCall> ApplyWatch::running() const {
   const std::lock_guard lock(mutex_);
@@ -107,21 +147,14 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
       return Status::ok();
     }
   }
-  const std::string type(place.type);
-  rsm::TypeOrigin origin = types_.origin(type);
-  storage::NotedCall call{std::string(place.function),
-                          place.entry,
-                          std::string(place.service),
-                          type,
-                          std::move(origin.file),
-                          std::move(origin.version),
-                          origin.mark};
+  storage::NotedCall call = noted(place);
   const storage::NotedCall& last = note_.ended_in();
-  const bool repeats = place.entry || place.function == "create";
+  const bool is_digest = place.function == "digest";  // it is omitted, and the node continues
+  const bool repeats = place.entry || place.function == "create" || is_digest;
   const std::lock_guard lock(mutex_);
   if (repeats && note_.ends() >= kProcessCrashesMax && call.same_place(last) &&
       call.plugin_mark == last.plugin_mark) {
-    refused_ = last;
+    if (!is_digest) refused_ = last;
     return crash_refusal(call);
   }
   if (spent_now_ == nullptr || call.service != now_.service) {
@@ -146,6 +179,8 @@ void ApplyWatch::start() {
 raftcs_status_t ApplyWatch::ends(raftcs_status_t status, std::string* what) {
   const std::lock_guard lock(mutex_);
   call_in_progress_ = false;
+  // These have no entry that a later call could pass, so their end is noted at once.
+  if (!now_.entry && (now_.function == "snapshot_begin" || now_.function == "digest")) note_.idle();
   if (clock_) *spent_now_ += clock_() - began_;
   const bool counts = !std::exchange(held_, false);
   if (!counts || status != RAFTCS_OK) refused_ = can_be_skipped(now_) ? now_ : refused_;

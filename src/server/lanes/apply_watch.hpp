@@ -5,6 +5,7 @@
 //    two consecutive crashes at the same place the node stops making the call. It halts at that
 //    entry and reports it, but still votes and stores entries. If all members halt at one entry, an
 //    operator can skip the call (storage/skips.hpp);
+//  - a plugin that crashes in a snapshot or digest, which is refused as in crash_guard.hpp;
 //  - a replaced plugin whose results on replay differ from those that clients received.
 //
 // It intercepts every call from the apply thread's machine to the state machine types.
@@ -15,6 +16,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -80,6 +82,9 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
  private:
   Status begins(const rsm::CallPlace& place) override;
   raftcs_status_t ends(raftcs_status_t status, std::string* what) override;
+  Result<rsm::SnapshotCalls> snapshot_calls(const rsm::CallPlace& place) override;
+  storage::NotedCall noted(const rsm::CallPlace& place);
+  void load_snapshot_note();
   void start();
   const storage::NotedCall* place() const;
   std::string services_of(const raft::Entry& entry, const rsm::Machine& machine);
@@ -89,6 +94,10 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   const std::string directory_;
   std::function<Mono()> clock_;
   storage::CallNote note_;
+  std::mutex snapshot_mutex_;  // guards the note, which the snapshot thread writes too
+  std::shared_ptr<storage::CallNote> snapshot_note_;
+  std::string snapshot_report_;  // of the previous process
+  std::optional<storage::NotedCall> fatal_snapshot_;
   storage::History history_;
   storage::Skips skips_, fences_;  // as read at startup
   Status halt_;                    // if not OK, the result of all calls from `halt_at_` on

@@ -14,8 +14,6 @@ constexpr std::string_view kFatalCallPrefix = "crashed-";
 constexpr std::chrono::seconds kSuspectPatience{10};  // another service's suspect may hang
 
 constexpr char kCheckpointNoteName[] = "running-checkpoint";
-// For calls without an entry. By default, systemd gives up after five starts.
-constexpr uint32_t kLongCallCrashesMax = 4;
 
 bool is_refused_for_good(std::string_view function) {
   return rsm::can_be_skipped(function) || function == "digest";
@@ -59,9 +57,7 @@ Status CrashGuard::begins(const rsm::CallPlace& place) {
            code_->file,
            code_->version,
            code_->mark};
-  if (is_fatal(last_))
-    return has_entry ? crash_refusal(last_)
-                     : crash_refusal(kLongCallCrashesMax, "this member is restarted");
+  if (is_fatal(last_)) return has_entry ? crash_refusal(last_) : long_call_refusal();
   isolate_if_suspect(last_);
   note_->begins(last_);
   return Status::ok();

@@ -10,6 +10,8 @@
 namespace raftcs::server {
 
 constexpr uint32_t kProcessCrashesMax = 2;  // consecutive crashes in the same call
+// For long calls without an entry. By default, systemd gives up after five starts.
+constexpr uint32_t kLongCallCrashesMax = 4;
 
 inline std::string code_text(const std::string& type, const std::string& file,
                              const std::string& version) {
@@ -42,6 +44,10 @@ inline Status crash_refusal(uint32_t crashes, const std::string& until) {
 inline Status crash_refusal(const storage::NotedCall& call) {
   return crash_refusal(kProcessCrashesMax,
                        (call.file.empty() ? "the plugin" : call.file) + " is replaced or touched");
+}
+
+inline Status long_call_refusal() {
+  return crash_refusal(kLongCallCrashesMax, "this member is restarted");
 }
 
 }  // namespace raftcs::server

@@ -167,7 +167,8 @@ def make_sample() -> None:
         client.submit('logged', b'pass')
         client.close(keep_session=True)
         cluster.servers[1].kill()
-        local = ('addresses', 'code', 'history', 'library', 'passed', 'plugins', 'running')
+        local = ('addresses', 'checkpointing', 'code', 'history', 'library', 'passed', 'plugins',
+                 'running')
         SAMPLE.parent.mkdir(exist_ok=True)
         with tarfile.open(SAMPLE, 'w:xz') as archive:
             archive.add(os.path.join(cluster.folder, 'node-1'), 'node-1',

@@ -17,6 +17,12 @@ namespace {
 
 char answer = 'a';  // the reply of all instances; stands for the installed plugin file
 
+std::function<void()> in_snapshot_write;
+
+class AnswersSnapshot : public raftcs_sm::Snapshot {
+  void write(raftcs_sm::Writer&) override { in_snapshot_write(); }
+};
+
 class Answers : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.answers"};
@@ -27,7 +33,9 @@ class Answers : public raftcs_sm::StateMachine {
   void query(const raftcs_sm::Query&, raftcs_sm::Answer& out) override {
     out.reply(0, std::string(1, answer));
   }
-  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override { return nullptr; }
+  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override {
+    return std::make_unique<AnswersSnapshot>();
+  }
   void restore(uint32_t, raftcs_sm::Reader&) override {}
 };
 
@@ -198,6 +206,41 @@ TEST_F(ApplyWatchTest, ACallIsNotRetriedAfterTwoCrashes) {
   EXPECT_EQ(apply(1, 5).applied, Index(5));
   start();
   EXPECT_EQ(watch_->last_end(), "") << "it got past that place";
+}
+
+TEST_F(ApplyWatchTest, ASnapshotIsRefusedAfterFourCrashesUntilTheNextStart) {
+  std::unique_ptr<sim::SimDisk> at_crash;
+  in_snapshot_write = [&] { at_crash = disk_.clone(); };
+  const auto snapshot = [&] {
+    EXPECT_TRUE(apply(1, 2).halted.is_ok());
+    std::vector<ApplyJob> jobs;
+    jobs.emplace_back(ApplyBeginSnapshot{});
+    ApplyDone done;
+    lane_->run(&jobs, &done);
+    return done.snapshot_failed;
+  };
+  for (int crashes = 0; crashes < 4; ++crashes) {
+    ASSERT_TRUE(snapshot().is_ok());
+    const auto note = at_crash->contents("/data/checkpointing").value();
+    const auto file = disk_.open("/data/checkpointing", sys::OpenMode::read_write).value();
+    ASSERT_TRUE(file->write_at(0, note.data(), note.size()).is_ok());
+    start();
+  }
+  EXPECT_TRUE(watch_->last_end().contains("was running snapshot_write, 4 times in a row"));
+  EXPECT_TRUE(snapshot().text().contains("until this member is restarted"));
+  EXPECT_TRUE(apply(3, 5).halted.is_ok());
+  start();
+  EXPECT_TRUE(snapshot().is_ok());
+}
+
+TEST_F(ApplyWatchTest, ADigestIsOmittedAfterTwoCrashes) {
+  for (int crashes = 0; crashes < 2; ++crashes) {
+    ASSERT_TRUE(calls().begins(place("digest", 0)).is_ok());
+    start();
+  }
+  EXPECT_EQ(calls().begins(place("digest", 0)).code(), RAFTCS_ERR_PLUGIN_FAILED);
+  EXPECT_FALSE(watch_->stands());
+  EXPECT_TRUE(apply(1, 5).halted.is_ok());
 }
 
 TEST_F(ApplyWatchTest, APowerLossIsNotBlamedOnThePlugin) {

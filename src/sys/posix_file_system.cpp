@@ -24,6 +24,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -57,6 +58,13 @@ Status failed_read(int error, const std::string& path) {
   const Status status = failure(error, "reading", path);
   const bool lost = error == EIO || error == EBADMSG || error == EUCLEAN;
   return lost ? Status(RAFTCS_ERR_CORRUPT, status.text()) : status;
+}
+
+// btrfs reads compressed and inline extents through the page cache, even with O_DIRECT.
+bool may_ignore_direct_reads(int fd) {
+  constexpr uint32_t kBtrfsMagic = 0x9123683E;
+  struct statfs volume;
+  return ::fstatfs(fd, &volume) == 0 && static_cast<uint32_t>(volume.f_type) == kBtrfsMagic;
 }
 
 class PosixFile final : public File {
@@ -133,6 +141,7 @@ class PosixFile final : public File {
   }
 
   Status sync_data() override {
+    if (sync_for_holes_ && !sync_for_holes_->is_ok()) return *sync_for_holes_;  // PS-02
     for (;;) {
       if (::fdatasync(fd_.get()) == 0) return Status::ok();
       if (errno != EINTR) return failure(errno, "syncing", path_);
@@ -177,12 +186,21 @@ class PosixFile final : public File {
     if (!bypasses_cache_) (void)drop_cache();
   }
 
+  // Older OpenZFS reports data that is not synced as a hole.
   uint64_t next_data(uint64_t offset) override {
+    if (!sync_for_holes_) {
+      if (seek_data(offset) == offset) return offset;
+      sync_for_holes_ = sync_data();
+    }
+    return sync_for_holes_->is_ok() ? seek_data(offset) : offset;
+  }
+
+ private:
+  uint64_t seek_data(uint64_t offset) {
     const off_t found = ::lseek(fd_.get(), static_cast<off_t>(offset), SEEK_DATA);
     return found >= 0 ? static_cast<uint64_t>(found) : errno == ENXIO ? UINT64_MAX : offset;
   }
 
- private:
   // O_DIRECT reads whole blocks, into aligned memory.
   Result<size_t> read_uncached(uint64_t offset, void* out, size_t size) {
     struct alignas(kBlockBytes) Block {
@@ -190,6 +208,11 @@ class PosixFile final : public File {
     };
     const size_t skip = offset % kBlockBytes, count = (skip + size + kBlockBytes - 1) / kBlockBytes;
     const auto blocks = std::make_unique_for_overwrite<Block[]>(count);
+    const auto evict = [&] {
+      (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset - skip),
+                            static_cast<off_t>(count * kBlockBytes), POSIX_FADV_DONTNEED);
+    };
+    if (may_ignore_direct_reads(fd_.get())) evict();
     ssize_t n = 0;
     do {
       n = ::pread(fd_.get(), blocks.get(), count * kBlockBytes, static_cast<off_t>(offset - skip));
@@ -202,8 +225,7 @@ class PosixFile final : public File {
     // The end of the file, a short read, or a disk with larger blocks.
     (void)::fcntl(fd_.get(), F_SETFL, 0);
     bypasses_cache_ = false;
-    (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset - skip),
-                          static_cast<off_t>(count * kBlockBytes), POSIX_FADV_DONTNEED);
+    evict();
     const Result<size_t> read = read_at(offset, out, size);
     bypass_cache();
     return read;
@@ -218,6 +240,7 @@ class PosixFile final : public File {
   std::string path_;
   DirectWriter direct_;
   bool bypasses_cache_ = false;
+  std::optional<Status> sync_for_holes_;  // made before the first hole is reported
 };
 
 class DirectoryLock final : public FileSystem::Lock {

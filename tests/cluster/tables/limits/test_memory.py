@@ -33,6 +33,11 @@ BLOBS = '''
                 if key % kept_every != 0:
                     del self.rows[key]
 
+        @raftcs.command
+        def put(self, ctx: raftcs.Context, row: bytes) -> int:
+            self.rows[0] = row
+            return os.getpid()
+
         @raftcs.query
         def row(self, key: int) -> bytes:
             return self.rows[key]
@@ -80,6 +85,15 @@ class Plugins(unittest.TestCase):
             cluster.must('snapshot')
             self.assertEqual(blobs.row(999), b'r' * 3500)
 
+    def test_a_worker_scores_above_its_node_for_the_oom_killer(self) -> None:
+        with blobs_cluster() as cluster:
+            server = cluster.servers[1] = cluster.server(1)
+            server.arguments[:0] = ['sh', '-c', 'echo 990 > /proc/$$/oom_score_adj; exec "$@"', '-']
+            server.start()
+            cluster.in_cluster.add(1)
+            worker = cluster.connect().service('blobs').pid()
+            self.assertEqual(Path(f'/proc/{worker}/oom_score_adj').read_text(), '1000\n')
+
     def test_an_idle_node_returns_memory(self):
         with blobs_cluster() as cluster:
             cluster.found()
@@ -97,6 +111,20 @@ class Plugins(unittest.TestCase):
                 return service['memory_bytes'] == resident_bytes(server.process.pid)
             support.wait_until(is_reported, 'the real figure in the status')
             self.assertEqual(blobs.row(7992), b'r' * 3500)
+
+    def test_a_worker_frees_its_buffers_after_a_large_call(self) -> None:
+        with blobs_cluster() as cluster:
+            cluster.found()
+            blobs = cluster.connect().service('blobs')
+            status = Path(f'/proc/{blobs.put(b"small")}/status')
+
+            def private_bytes() -> int:
+                return int(status.read_text().split('RssAnon:')[1].split()[0]) << 10
+            before = private_bytes()
+            for row in (b'a', b'b'):
+                blobs.put(row * 1_000_000)
+            # The last write stays until the next batch.
+            support.wait_until(lambda: private_bytes() < before + 3 * MIB, 'freed buffers')
 
     def test_no_memory_file_of_a_worker_accepts_a_write(self):
         with blobs_cluster() as cluster:

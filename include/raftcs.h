@@ -500,8 +500,8 @@ RAFTCS_API raftcs_status_t raftcs_server_start(raftcs_server_t *server, raftcs_e
 /* Starts to stop: hands leadership over if it can, tells clients, syncs. Ends with CLOSED. */
 RAFTCS_API raftcs_status_t raftcs_server_stop(raftcs_server_t *server);
 /* [waits] Reads the files that the settings security.* name again, as after a change of keys or
- * roles. Sessions that rely on a revoked permission end, and the others continue. On failure what
- * was read before stays in force. */
+ * roles. Sessions that rely on a revoked permission end, and the others continue. It fails if it
+ * refuses a file; the other files, and the removals of a well-formed allow list, still apply. */
 RAFTCS_API raftcs_status_t raftcs_server_reload(raftcs_server_t *server,
                                                 raftcs_error_t **out_error);
 /* The same verbs as raftcs_client_admin, at this node. A verb that needs the leader is forwarded to

@@ -245,6 +245,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.list_workers = [this] {
     return table_threads_ ? table_threads_->list_workers() : std::vector<WorkerProcess>();
   };
+  environment.kill_worker = [this](int pid) { table_threads_->kill_worker(pid); };
   environment.free_address_space_bytes = sys::free_address_space_bytes;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   RCS_ASSIGN(has_stale_feeds, storage::has_stale_feeds(*fs_, options_.data_dir));

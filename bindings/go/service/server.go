@@ -187,7 +187,7 @@ func (s *Server) join(flags C.uint32_t, timeout time.Duration) error {
 }
 
 // Reload reads the files that the settings security.* name again, as after a change of keys or
-// roles. If it fails, the previous keys stay in force.
+// roles. It fails if it refuses a file; the other files still apply.
 func (s *Server) Reload() error {
 	return s.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.raftcs_server_reload(s.handle, failure)

@@ -77,7 +77,7 @@ class TableContext(Context):
     def __init__(self, call: Call, txn: Txn) -> None:
         self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
         self.index, self._session, self._now_ms = txn.index, txn.session, txn.now_ms
-        self._session_error = self._user and txn.session_error
+        self._session_error = txn.session_error
 
     @property
     def now_ms(self) -> int:

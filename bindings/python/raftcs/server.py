@@ -145,7 +145,7 @@ class Server:
 
     def reload(self) -> None:
         """Reads the files of the settings security.* again, after a change of keys or roles.
-        If that fails, it raises, and the previous keys stay in force."""
+        It raises if it refuses a file; the other files still apply."""
         error = c_void_p()
         raise_error(api.raftcs_server_reload(self._handle(), byref(error)), error)
 

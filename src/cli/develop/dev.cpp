@@ -329,6 +329,7 @@ void print_dev_summary(const Json& summary, bool keeps_data) {
 int run_dev_cluster(const Context& context, const DevOptions& options) {
   // The workers inherit it. Python's then run checks that are too slow for production.
   setenv("RAFTCS_DEV", "1", 1);
+  check_pairs(options.settings);  // A node would count this command's own settings too.
   catch_interrupts();
   DevCluster cluster(options);
   if (!cluster.wait_until_ready()) return kDone;

@@ -221,8 +221,8 @@ impl Server {
         explain(|failure| unsafe { sys::raftcs_server_join(self.handle.0, flags, ms, failure) })
     }
 
-    /// Rereads the key and role files that the settings security.* name. After a failure the
-    /// previous keys stay in force.
+    /// Rereads the key and role files that the settings security.* name. It fails if it refuses
+    /// a file; the other files still apply.
     pub fn reload(&self) -> Result<()> {
         explain(|failure| unsafe { sys::raftcs_server_reload(self.handle.0, failure) })
     }

@@ -329,7 +329,7 @@ fn values_pass_exactly_or_are_refused() -> Result<()> {
 
 fn declarations_have_defaults_and_docs() -> Result<()> {
     let note = concat!(
-        r#"{type: enum[-1, 20] = #14 @"A \"type\",\nin two lines.", "#,
+        r#"{type: enum[-1, 20]<"Low": -1, "High": 20> = #14 @"A \"type\",\nin two lines.", "#,
         "spans: map[str, (uint64, duration)], when: optional[timestamp]}"
     );
     assert_eq!(

@@ -165,7 +165,7 @@ public final class Server implements AutoCloseable {
 
     /**
      * Reads the files that the settings security.* name again, as after a change of keys or roles.
-     * If it fails, the previous keys stay in force.
+     * It fails if it refuses a file; the other files still apply.
      */
     public void reload() {
         withHandle(ServerNative::reload);

@@ -217,7 +217,7 @@ TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
 TEST(FirstServicesTest, AreCreatedBeforeAConcurrentlyRequestedService) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
   c.run(300 * kMs);  // all have greeted each other, and none leads yet
-  c.kill(3);  // the leader waits for member 3, which leaves time for the request
+  c.kill(3);         // the leader waits for member 3, which leaves time for the request
   ASSERT_TRUE(
       c.run_until([&] { return c.node(1).serving() || c.node(2).serving(); }, 10 * kNsPerSecond));
   const uint64_t leader = c.node(1).serving() ? 1 : 2;

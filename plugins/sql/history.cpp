@@ -22,7 +22,8 @@ constexpr int64_t kFollowedNs = 1'440 * kNsPerMinute;  // since the last request
 
 bool History::is_there(raftcs_sm::Files files) { return files.find(kFile).has_value(); }
 
-History::History(const raftcs_sm::Files& files) : db_(files, kFile, kCacheKib), kept_(db_) {
+History::History(const raftcs_sm::Files& files)
+    : db_(files, kFile, kCacheKib, {}, raftcs_sm::Sqlite::Revision::kFirst), kept_(db_) {
   if (is_made()) followed_ = read_followed();
 }
 

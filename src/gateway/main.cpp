@@ -81,10 +81,10 @@ std::string read_whole_file(const std::string& path) {
 }
 
 gateway::Tokens read_tokens(const std::string& path) {
-  auto tokens = gateway::Tokens::parse(read_whole_file(path));
+  const auto tokens = gateway::Tokens::parse(read_whole_file(path));
   if (const auto* wrong = std::get_if<std::string>(&tokens))
     throw Failure(tools::kUsage, path + ": " + *wrong);
-  return std::get<gateway::Tokens>(std::move(tokens));
+  return std::get<gateway::Tokens>(tokens);
 }
 
 // A reload may revoke the last token, but a start without any is a mistake.

@@ -30,7 +30,7 @@ TEST(Scripts, OneClientCallsThreeServices) {
 }
 
 TEST(Scripts, RevocationAndRenewalOutlastALeader) {
-  for (const uint64_t seed : {2, 3, 4, 7}) {
+  for (const uint64_t seed : {2, 3, 4, 5}) {
     const Report report = run_script(Pressure::access, seed);
     EXPECT_TRUE(report.ok) << seed << ": " << report.failure;
     EXPECT_TRUE(report.hits.contains("session hooks were deployed after a client's last command"));

@@ -16,6 +16,12 @@ constexpr size_t kCopiesMax = 64;
 constexpr int kElectionTimeoutsToKeepCopy = 20;  // of silence; it greets before it sends again
 constexpr int kElectionTimeoutsToStopCopy = 3;
 
+// If the configuration has come to list the process, this node had missed a move.
+bool is_recorded_at(const NodeState& node, NodeId id, const std::string& address) {
+  const raft::Member* member = raft::find_member(node.raft.membership(), id);
+  return member != nullptr && member->peer_address == address;
+}
+
 }  // namespace
 
 // The process at the recorded address is never the newcomer. Otherwise members that use different
@@ -40,7 +46,9 @@ void Copies::asked(const wire::PeerEnvelope& e, const wire::PeerContact& questio
 }
 
 void Copies::answered(const wire::PeerEnvelope& e, const wire::PeerContact& answer, Mono now) {
-  if (!contacts_.admits(e, now) || !config::check_endpoint(answer.text, false).is_ok()) return;
+  if (!contacts_.admits(e, now) || !config::check_endpoint(answer.text, false).is_ok() ||
+      is_recorded_at(node_, e.from, answer.text))
+    return;
   contacts_.still_runs(e.from);
   contacts_.refuse(e, answer.text, wire::ContactReason::is_copy, {}, now, answer.start_id);
   // Equal tags would drop the original's frames too.
@@ -58,7 +66,9 @@ bool Copies::is_known(const wire::PeerEnvelope& e, Mono now) {
   const auto copy = std::ranges::find_if(known_, [&](const Copy& known) {
     return known.member == e.from && wire::start_tag_of(known.start_id) == e.start_tag;
   });
-  if (copy == known_.end() || RCS_MUTANT("MB-13-frames")) return false;
+  if (copy == known_.end() || is_recorded_at(node_, copy->member, copy->address) ||
+      RCS_MUTANT("MB-13-frames"))
+    return false;
   copy->heard_at = now;
   contacts_.refuse(e, copy->address, wire::ContactReason::is_copy, {}, now, copy->start_id);
   return true;
@@ -67,9 +77,8 @@ bool Copies::is_known(const wire::PeerEnvelope& e, Mono now) {
 void Copies::sweep(Mono now) {
   const DurationNs timeout_ns = node_.options.election_timeout_ns;
   std::erase_if(known_, [&](const Copy& copy) {
-    const raft::Member* member = raft::find_member(node_.raft.membership(), copy.member);
-    return now - copy.heard_at > kElectionTimeoutsToKeepCopy * timeout_ns || member == nullptr ||
-           member->peer_address == copy.address;  // this node had missed a move
+    return now - copy.heard_at > kElectionTimeoutsToKeepCopy * timeout_ns ||
+           is_recorded_at(node_, copy.member, copy.address);
   });
   const auto running = std::ranges::find_if(known_, [&](const Copy& copy) {
     return copy.heard_at - copy.found_at > kElectionTimeoutsToStopCopy * timeout_ns;

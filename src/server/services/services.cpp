@@ -171,6 +171,10 @@ void Services::first_reported(const OffersByType& offers) {
   first_.is_asking = false;
   const MemberOffers& members = offers.at(rsm::kLevelType);
   report_silent(members);
+  if (has_unreachable(members))
+    for (const auto& [origin, asked] :
+         creations_.take_if([](const Creation& c) { return c.stage == Stage::waiting; }))
+      clients_.answer(origin, check_all_reported(members));
   if (has_silent(members) && !RCS_MUTANT("RC-12")) return;  // turn() asks again
   if (node_.services_made != 0) return forget_first();
   address_space_ = offers.at(kAddressSpaceOffer);

@@ -201,8 +201,9 @@ TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
     return client.last<wire::QueryResponse>().value().status;
   };
   EXPECT_EQ(query(), RAFTCS_ERR_BUSY);
-  c.run(40 * kNsPerSecond);  // kClientsWaitNs
-  EXPECT_EQ(query(), RAFTCS_ERR_NOT_FOUND);
+  c.run(40 * kNsPerSecond);
+  EXPECT_EQ(query(), RAFTCS_ERR_BUSY);
+  EXPECT_TRUE(c.admin(leader, "status").json.contains("member 3 is unreachable"));
   c.start(3);
   c.run(3 * kNsPerSecond);
   EXPECT_EQ(query(), RAFTCS_OK);
@@ -221,6 +222,7 @@ TEST(FirstServicesTest, AreCreatedBeforeAConcurrentlyRequestedService) {
   ASSERT_TRUE(
       c.run_until([&] { return c.node(1).serving() || c.node(2).serving(); }, 10 * kNsPerSecond));
   const uint64_t leader = c.node(1).serving() ? 1 : 2;
+  c.start(3);
   const auto made =
       c.admin(leader, "service_create", json{{"name", "x"}, {"type", sim::kLedgerType}}.dump());
   EXPECT_TRUE(made.status.is_ok()) << made.status.text();

@@ -40,7 +40,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_link_first(sim_session_time rcs_sim)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 600 LABELS sim_session_time)
-  set(seeds 500)  # a campaign of this size must meet every rare event
+  set(seeds 550)  # a campaign of this size must meet every rare event
   if(RAFTCS_SANITIZE)
     set(seeds 60)  # fewer seeds, because each takes several times as long
   endif()

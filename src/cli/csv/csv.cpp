@@ -1,7 +1,10 @@
 // csv.cpp: see csv.hpp.
 #include "cli/csv/csv.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <tuple>
 
@@ -71,7 +74,8 @@ char detected_separator(const TextSource& source, const CsvOptions& options) {
   std::vector<SeparatorFit> all;
   for (const char each : {',', ';', '\t', '|'}) all.push_back(try_separator(source, each));
   const SeparatorFit comma = all[0], tab = all[2];
-  const bool is_tsv = options.file_name.ends_with(".tsv");
+  const bool is_tsv =
+      strcasecmp(std::filesystem::path(options.file_name).extension().c_str(), ".tsv") == 0;
   if (is_tsv && tab.cells > 1) return '\t';
   if (options.notation == NumberNotation::decimal_comma) all.erase(all.begin());
   std::ranges::stable_sort(all, std::greater(), &SeparatorFit::rank);

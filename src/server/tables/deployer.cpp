@@ -28,7 +28,8 @@ bool is_drained_member(const tables::MemberView& member) {
 
 void Deployer::code_changed() {
   const tables::DeploymentRecord& record = code_.record();
-  if (term_.accepted == record.accepted || (term_.accepted == record.active && !code_.is_revived()))
+  const bool may_accept_active = code_.is_revived() || record.has_unshared_code();
+  if (term_.accepted == record.accepted || (term_.accepted == record.active && !may_accept_active))
     term_.accepted.clear();
   term_.planned_for.reset();
   next_ = node_.now;
@@ -233,7 +234,7 @@ Result<std::string> Deployer::accept(const std::string& digest_prefix) {
                       "that digest is active, but member " + to_string(member.id) +
                           " holds other declarations under it. To deploy those, accept " +
                           member.report->declarations);
-    if (code_.is_revived()) term_.accepted = active;
+    term_.accepted = active;
     code_changed();
     return active;
   }
@@ -305,7 +306,7 @@ nlohmann::json Deployer::to_json() {
   json all{{"active", record.active},
            {"protected", record.protection == tables::Protection::enforced},
            {"accepted", record.accepted},
-           {"shared", record.was_copied},
+           {"shared", record.was_copied || !record.shared.empty()},
            {"holds", node_.options.holds_deployments},
            {"next", plan_for(survey()).next},
            {"history", std::move(history)},

@@ -37,7 +37,9 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
   if (const auto& own = members.front().report; !own || !own->can_run_commands)
     return "Commands fail until a voter with the active code leads, you install a usable file, "
            "or you accept one.";
-  if (record.protection != Protection::enforced) return "Each leader runs its own file.";
+  if (record.protection != Protection::enforced)
+    return lacking.empty() ? "Each leader runs its own file."
+                           : "Each leader runs its own file, unless that is superseded.";
   if (pending.size() > 1)
     return active +
            " stays active while a reachable voter runs it, because the new files differ; "

@@ -162,7 +162,9 @@ class DeploymentPlanner {
   // The digest of unidentified code omits its modules, but still tells an old file from a new one.
   void follow_shared_file() {
     if (record_.protection != Protection::unidentified) return set_shared({});
-    if (is_shared_replaced()) {
+    const bool is_overruled = record_.has_unshared_code() && (view_.accepted == record_.active ||
+                                                              before_.accepted == record_.active);
+    if (is_shared_replaced() || is_overruled) {
       if (record_.shared == record_.active) return;
       store::append_write(&writes_, superseded_key(record_.shared), "");
       for (auto& [id, file] : record_.members)
@@ -175,7 +177,10 @@ class DeploymentPlanner {
     for (const MemberView& member : view_.members) {
       if (!has_usable_file(member)) continue;
       const std::string& digest = member.report->digest;
-      const size_t holders = holders_of(digest);
+      // A member that holds this file back still runs the shared one.
+      const size_t holders = count_voters([&](const MemberView& each) {
+        return has(each, digest) && file_of(each)->sharing != Sharing::has;
+      });
       if (digest != record_.shared && holders > 1 && is_majority(holders) &&
           !is_superseded(applied_, digest))
         return set_shared(digest);
@@ -527,8 +532,11 @@ Review review_code(const store::Tree& applied, const Code& code, uint32_t level)
 bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,
                       const std::string& digest) {
   if (digest == record.active) return true;
-  return record.protection != Protection::enforced &&
-         (!is_superseded(applied, digest) || record.has_changed_to(member, digest));
+  if (record.protection == Protection::enforced) return false;
+  if (!is_superseded(applied, digest)) return true;
+  // A member that has missed the shared file is catching up, and not rolling back.
+  return record.has_changed_to(member, digest) &&
+         (record.shared.empty() || record.members.at(member).sharing != Sharing::never_had);
 }
 
 const char* text_of(FileState state) {

@@ -53,6 +53,7 @@ struct DeploymentRecord {
   std::string shared{};
   bool operator==(const DeploymentRecord&) const = default;
 
+  bool has_unshared_code() const { return !shared.empty() && shared != active; }
   bool has_changed_to(NodeId member, const std::string& digest) const;
 };
 

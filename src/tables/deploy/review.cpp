@@ -614,10 +614,11 @@ std::string record_interface(const Definition& code, CodeInterface merged, CodeI
   review->warnings.emplace_back(
       "the code has too many declarations to record, so the next deployment cannot be compared "
       "with all of them");
+  std::erase_if(after.members, [](const auto& each) { return !each.first.starts_with("table "); });
+  if (level >= kLevelTypeDigests && fits(after)) return bytes;
   std::erase_if(after.signatures, [level](const auto& each) {
     return level < kLevelTypeDigests || !each.first.starts_with("table ");
   });
-  std::erase_if(after.members, [](const auto& each) { return !each.first.starts_with("table "); });
   if (fits(after)) return bytes;
   after.members.clear();
   if (fits(after)) return bytes;

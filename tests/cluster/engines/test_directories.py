@@ -171,8 +171,9 @@ class HolesAndModes(TreeTest):
     def test_the_previous_command_line_takes_a_backup(self):
         self.fill()
         self.c.call('')
-        subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1],
-                        '--timeout', '60000', 'backup', self.c.backup], check=True)
+        with open(self.c.backup, 'wb') as stream:  # that release verifies no file of level 13
+            subprocess.run([support.EARLIER_BUILD + '/bin/raftcs', '-e', self.c.client[1],
+                            '--timeout', '60000', 'backup', '-'], check=True, stdout=stream)
         self.assertLess(os.path.getsize(self.c.backup), MAP_BYTES)
         self.assert_is_equal(self.c.restore())
 

@@ -89,13 +89,11 @@ class Explained(unittest.TestCase):
             alone.says(' is in cluster ', 'Stop that one, move its directory away')
             support.wait_until(lambda: 'these servers are 2 clusters' in
                                cluster.cli('status').stderr, 'status says so')
-            support.wait_until(lambda: any('"role":"leader"' in cluster.servers[i].text()
-                                           for i in (1, 2)), 'a leader of the two')
-            leader = next(i for i in (1, 2) if '"role":"leader"' in cluster.servers[i].text())
-            cluster.servers[leader].says('node 3 at tcp://', ' is in cluster ')
+            cluster.servers[1].says('node 3 at tcp://', ' is in cluster ', 'waits for member 3')
             told = cluster.cli('-o', 'json', 'status').stdout
             nodes = {node['id']: node for node in json.loads(told)['nodes']}
-            self.assertEqual([x['kind'] for x in nodes[leader]['troubles']], ['other_cluster'])
+            self.assertEqual({x['kind'] for x in nodes[1]['troubles']} - {'leaderless'},
+                             {'bootstrap', 'other_cluster'})
             facts = self.explain(cluster, 'member', 3)['facts']
             self.assertIn('of another cluster than', facts[0])
 

@@ -74,7 +74,8 @@ class LateMember(unittest.TestCase):
         self.assertIn('run on member 3: systemctl start raftcs-server', explained)
         with self.cluster.start_cli('invoke', 'tally', 'add', '2') as waiting:
             self.cluster.servers[3] = late.start()
-            self.assertEqual(waiting.communicate(), ('2\n', ''))
+            # It reports on standard error while it waits.
+            self.assertEqual((waiting.communicate()[0], waiting.returncode), ('2\n', 0))
         self.expect_finished({'kv': False, 'sql': True, 'tally': True})
         self.assertIn('already', self.cluster.cli('level', 'raise', '--dry-run').stderr)
         self.cluster.converged()

@@ -292,6 +292,18 @@ TEST_F(DeploymentPlan, AFailoverUndoesNoHotfixOfUnidentifiedCode) {
   EXPECT_EQ(settle("-ba", 2, "a"), "a");
 }
 
+TEST_F(DeploymentPlan, AnAcceptedHotfixOfUnidentifiedCodeNeedsNoMajority) {
+  for (const char* files : {"aa", "b-"}) settle(files);
+  EXPECT_EQ(settle("b-", 0, "b"), "b");
+  EXPECT_EQ(settle("-a", 1), "b");
+}
+
+TEST_F(DeploymentPlan, ALateCopyOfAnOlderHotfixIsNoRollback) {
+  for (const char* files : {"aaa", "bba", "cca", "ccb"}) settle(files);
+  EXPECT_EQ(settle("ccb", 2), "c");
+  EXPECT_EQ(settle("bcb"), "b");
+}
+
 TEST_F(DeploymentPlan, ALeaderWhoseSharedFileWasReplacedGivesWay) {
   settle("aaa");
   EXPECT_EQ(settle("aXX"), "a");

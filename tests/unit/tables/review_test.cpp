@@ -267,6 +267,19 @@ TEST(Review, AMemberWhoseNumberChangesIsAHazard) {
                   "and give a new member an unused one"});
 }
 
+TEST(Review, ManyMembersInMethodsHideNoRenamedTask) {
+  std::string methods;
+  for (int i = 0; i < 9; ++i)
+    methods.append("\nquery q")
+        .append(std::to_string(i))
+        .append("() -> int<\"")
+        .append(60'000, 'x')
+        .append("\": 1>");
+  const tables::Review review = review_of_last(
+      {"task bill() every 86400000" + methods, "task charge() every 86400000" + methods});
+  EXPECT_EQ(review.row_hazards.size(), 1u);
+}
+
 TEST(Review, RenamedAddedAndUnnamedMembersPass) {
   const std::string table = "table t: int -> ";
   for (const Lines& versions : std::vector<Lines>{

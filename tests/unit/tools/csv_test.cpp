@@ -75,6 +75,7 @@ TEST(Csv, ATsvFileMayHaveCommasInItsFields) {
   const CsvOptions tsv{.file_name = "people.tsv"};
   const TextSource both = source_of("id\tlast, first\n1\tLee, Ann\n");
   EXPECT_EQ(read(both, tsv), "id|last, first|2:1|Lee, Ann|");
+  EXPECT_EQ(read(both, {.file_name = "PEOPLE.TSV"}), read(both, tsv));
   expect_refusal([&] { read(both); }, "choose with --separator");
   EXPECT_EQ(read(source_of("name\nLee, Ann\nNg, Bo\n"), tsv), "name|2:Lee, Ann|3:Ng, Bo|");
   EXPECT_EQ(read(source_of("id,name\n1,Ann\n"), tsv), "id|name|2:1|Ann|");

@@ -222,6 +222,40 @@ class Faults(Case):
         cluster.servers[cluster.leader()].kill()
         self.assertEqual(cluster.call('version'), 2)
 
+    def test_a_failover_keeps_such_a_hotfix_if_it_was_held(self):
+        def code(version, task):
+            return program(f'''
+                HERE = __file__
+
+                @raftcs.service('org.test.app')
+                class Service:
+                    rows = raftcs.Table(int, int)
+
+                    @raftcs.command
+                    def version(self, ctx: raftcs.Context) -> int:
+                        return {version}
+
+                    @raftcs.task(every=__import__('datetime').timedelta(days=30))
+                    def {task}(self, ctx: raftcs.Context) -> None:
+                        pass
+            ''')
+
+        old, new = code(1, 'bill'), code(2, 'charge')
+        cluster = self.enterContext(AppCluster(3))
+        cluster.begin(*3 * [old])
+        cluster.wait('the record', lambda: all(
+            each['recorded'] == digest(old) for each in cluster.listing()['members']))
+        forgotten = cluster.leader() % 3 + 1
+        for node in {1, 2, 3} - {forgotten}:
+            cluster.install(node, 'app.run', new)
+        cluster.await_states(*('active' if node == forgotten else 'held' for node in (1, 2, 3)))
+        cluster.must('deployment', 'accept', 'app',
+                     cluster.listing()['members'][forgotten % 3]['declarations'])
+        cluster.await_states(*('superseded' if node == forgotten else 'active'
+                               for node in (1, 2, 3)))
+        cluster.servers[cluster.leader()].kill()
+        self.assertEqual(cluster.call('version'), 2)
+
     def test_health_names_different_files(self):
         cluster = self.enterContext(AppCluster(3))
         cluster.begin(*3 * [app(1)], witness=3)

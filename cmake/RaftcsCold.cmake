@@ -7,20 +7,19 @@ set(RAFTCS_COLD_config .+)
 set(RAFTCS_COLD_http .+)
 set(RAFTCS_COLD_replay .+)
 set(RAFTCS_COLD_server admin facts server
-  "(backup|memory|monitor|plugins|start|transfers)/.+"
+  "(backup|memory|monitor|plugins|start)/.+"
   "core/(audit|engine_plan|library_record|open_access|repeated_logs|state_files)"
   "decoupled/(divergence_record|replica_engine)"
   "lanes/(new_plugins|restart_trial|snapshot_lane)"
-  "leadership/(handover|leadership_transfer)"
+  leadership/handover
   "members/(address_changes|clocks|copies|eligibility|healing|leaderless|lease_setting)"
   "members/(member_changes|member_plan|self_join|unreachable_members)"
   metering/worker_usage_report
-  "scrubbing/(scrub_plan|scrubbing)"
   "services/(address_space|changes|engines|key_forecast|leaders_plugins|levels|member_offers)"
-  "services/(memory_quota|offers|plugin_advice|services|skips|upgrades)"
+  "services/(memory_quota|plugin_advice|services|skips|upgrades)"
   "sessions/(missing_service|pending_bootstrap|revocation|session_rows)"
   "table_workers/(code_loaders|code_watcher|kept_code|loaded_code|sibling_files)"
-  "tables/(feed_renewal|table_facts)"
+  tables/table_facts
   "upkeep/(checkpoints|comparison|replica_check|reseed_plan|reseeding)")
 set(RAFTCS_COLD_cli "(await_cluster|context|help|keygen|log|main)"
   "(backup|cluster|develop|explain|kv|process|queue|service)/.+"

@@ -195,7 +195,8 @@ void Node::Impl::roles_changed(Mono now) {
                                                           : members_.contacts.of_another_history();
   if (static_cast<bool>(contradicts) != node_.has(Trouble::contradicted))
     history_refused(contradicts);
-  members_.standing.report_lost_entries();
+  if (node_.raft.lost_entry() || node_.has(Trouble::lost_entries))
+    members_.standing.report_lost_entries();
   if (node_.serving() && !served_) began_serving(now);
   if (changed) members_.leader_changed(now);
   if (changed) leadership_.leader_changed(now);

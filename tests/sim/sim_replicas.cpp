@@ -163,7 +163,12 @@ std::string Cluster::unhealthy_replica() {
   for (auto& n : nodes_) {
     if (!counts(*n) || !n->up) continue;
     const Status health = n->node->info().health;
-    if (!health.is_ok()) return " node " + to_string(n->id) + " is unhealthy: " + health.text();
+    if (health.is_ok()) continue;
+    // Many named commands in a few seconds rightly bring a warning that lasts for hours.
+    auto troubles = n->node->facts(n->clock.local(now_)).troubles;
+    troubles[static_cast<size_t>(server::Trouble::idempotency_keys)] = false;
+    if (std::ranges::contains(troubles, true))
+      return " node " + to_string(n->id) + " is unhealthy: " + health.text();
   }
   return unequal_replica();
 }

@@ -112,7 +112,6 @@ void Standing::update() {
 // A new disk lacks the entries of the former one, which its rejection reports.
 void Standing::report_lost_entries() {
   const std::optional<Index> lost = node_.raft.lost_entry();
-  if (!lost && !node_.has(Trouble::lost_entries)) return;
   Status condition;
   if (lost && node_.raft.disk_is_named())
     condition = {RAFTCS_ERR_CORRUPT,

@@ -44,7 +44,6 @@ done
 
 jobs=${RAFTCS_JOBS:-$(nproc)}
 suites=$((2 * jobs))  # at once: tests of processes often wait, but more of them miss deadlines
-full_slots=$((3 * jobs))  # a test that keeps a processor busy takes two (cmake/RaftcsTiers.cmake)
 reports=$PWD/build/reports
 export PATH=$PATH:$cache/bin RAFTCS_TEST_CACHE=$cache
 # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
@@ -147,7 +146,7 @@ run_stage() {
       [ ! -d "$cache/release-$earlier_release" ] ||
         export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$cache/release-$earlier_release}
       needs build && build_ahead asan-build build_asan &&
-        run_tests release -j $full_slots -L '^full$' -LE '^release$' ;;
+        run_tests release -j $suites -L '^full$' -LE '^release$' ;;
     release-test) run_tests release -j $((jobs + 1)) -L '^release$' ;;
     asan-build) wait; build_asan ;;
     asan-test)

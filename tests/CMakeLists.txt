@@ -196,8 +196,6 @@ rcs_default_tier(
     typed_cluster_cpp tables_methods tables_c
   TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
   EXCEPT sim_seeds sim_regress sim_replicas sim_reads raftcs-bench plugin_check_sql sim_plugin_sql
-  # Their nodes mostly wait for timeouts and disks, and use about a fifth of a processor.
-  WAITING cluster/engines cluster/net cluster/process cluster/tables cluster/typed
   # Only scripts/release-check.sh runs these. They are slow and rarely fail.
   RELEASE plugin_check_sql tidy_headers
     install_client_alone install_debian install_from_source install_other_flags

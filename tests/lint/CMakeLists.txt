@@ -6,7 +6,7 @@ foreach(kind cpp python shell)
     ${kind} ${PROJECT_SOURCE_DIR} ${${kind}_options})
   set_tests_properties(lint_${kind} PROPERTIES TIMEOUT 3600 LABELS lint COST 200)
 endforeach()
-set_tests_properties(lint_cpp PROPERTIES ENVIRONMENT "${RAFTCS_HUGE_PAGES}")
+set_tests_properties(lint_cpp PROPERTIES PROCESSORS 2 ENVIRONMENT "${RAFTCS_HUGE_PAGES}")
 foreach(name changes receipts)
   add_test(NAME lint_${name}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)

@@ -19,6 +19,7 @@ class Members:
     def __init__(self, count, settings=()):
         self.folder = tempfile.mkdtemp(prefix='raftcs-members-')
         self.plugins = support.plugins_only(os.path.join(self.folder, 'plugins'))
+        self.has_formed = False
         ports = support.free_ports(2 * count)
         self.client = {i + 1: f'127.0.0.1:{ports[2 * i]}' for i in range(count)}
         self.peer = {i + 1: f'127.0.0.1:{ports[2 * i + 1]}' for i in range(count)}
@@ -103,6 +104,7 @@ class Members:
         while time.monotonic() < deadline:
             result = self.cli('-o', 'json', '--timeout', 3000, 'leader', 'show')
             if result.returncode == 0:
+                support.await_first_services(self)
                 return json.loads(result.stdout)['leader']
             time.sleep(0.1)
         raise AssertionError('no leader: ' + result.stderr)

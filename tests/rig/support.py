@@ -174,6 +174,7 @@ class Cluster:
         self.peer_ports = {i + 1: ports[2 * i + 1] for i in range(count)}
         self.real_ports = self.client_ports
         self.network = None
+        self.has_formed = False
         told_clients, told_peers = self.client_ports, self.peer_ports
         if relays:
             self.network = proxy.Network(self.client_ports, self.peer_ports)
@@ -279,6 +280,7 @@ class Cluster:
         while time.monotonic() < deadline:
             result = self.cli('-o', 'json', '--timeout', 3000, 'leader', 'show')
             if result.returncode == 0 and json.loads(result.stdout)['leader'] != after:
+                await_first_services(self)
                 return json.loads(result.stdout)['leader']
             time.sleep(0.1)
         raise AssertionError('no leader: ' + result.stderr)
@@ -295,6 +297,13 @@ class Cluster:
         if result.returncode != 0:
             raise AssertionError(f'not converged: {result.stdout} {result.stderr}')
         return json.loads(result.stdout)
+
+
+def await_first_services(cluster):
+    """A new cluster has a leader before it has services, and needs all members until then."""
+    if not cluster.has_formed and all(each.running() for each in cluster.servers.values()):
+        cluster.has_formed = True
+        cluster.cli('service', 'list')  # which waits for them
 
 
 def hold(process):

@@ -93,7 +93,7 @@ class Explained(unittest.TestCase):
             told = cluster.cli('-o', 'json', 'status').stdout
             nodes = {node['id']: node for node in json.loads(told)['nodes']}
             self.assertEqual({x['kind'] for x in nodes[1]['troubles']} - {'leaderless'},
-                             {'bootstrap', 'other_cluster'})
+                             {'bootstrap', 'other_cluster', 'standing'})
             facts = self.explain(cluster, 'member', 3)['facts']
             self.assertIn('of another cluster than', facts[0])
 

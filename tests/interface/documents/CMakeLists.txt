@@ -41,7 +41,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER}")
   endforeach()
   # Nine Python processes must start before the deadline of the page's first call.
-  set_tests_properties(documents_getting_started PROPERTIES RUN_SERIAL ON)
+  set_tests_properties(documents_getting_started PROPERTIES PROCESSORS 3)
   foreach(language node go rust java)  # where tests/bindings found the language's tools
     if(TARGET bindings_${language}_cases)
       add_test(NAME documents_${language}_readme

@@ -322,8 +322,9 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   // Send this node's address to a member that has not heard from it: both may have moved.
   if (c.index) say_hello(id, Index());
   // Only an answer shows that the announced address works. Behind NAT, it may not.
-  if (const NodeId leader = node_.view.leader;
-      !c.index && !has_moved && moves_.has_moved(id) && leader && leader != id && !node_.leads())
+  const NodeId leader = node_.view.leader;
+  const bool answers_elsewhere = !c.index && !has_moved && moves_.has_moved(id);
+  if (answers_elsewhere && leader && leader != id && !node_.leads() && !RCS_MUTANT("MB-15"))
     send_with_addresses(leader, {{}, wire::ContactReason::found, Index(), c.address, id});
   if (c.about == id && config::check_endpoint(c.client_address, false).is_ok() &&
       moves_.record_client_address(member, c.client_address) && node_.leads()) {
@@ -504,7 +505,7 @@ void Contacts::report_addresses(Mono now) {
   bool is_outdated = self != nullptr && moves_.has_left_clients(*self);
   if (is_outdated && follows) say_hello(leader, Index(), node_.identity.node);
   for (const auto& [id, address] : addresses_) {
-    if (!moves_.has_moved(id) || RCS_MUTANT("MB-15")) continue;
+    if (!moves_.has_moved(id)) continue;
     is_outdated = true;
     if (follows && id != leader) say_hello(id, Index(1));  // the leader learns of its answer
   }

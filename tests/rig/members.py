@@ -31,14 +31,7 @@ class Members:
         return self
 
     def __exit__(self, *_):
-        for server in self.servers.values():
-            if server.running():
-                server.process.terminate()
-        for server in self.servers.values():
-            try:
-                server.stop(20)
-            except AssertionError:
-                pass
+        support.end_servers(self.servers.values())
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def data(self, node):

@@ -124,6 +124,27 @@ class Server:
             raise AssertionError('the server did not stop: ' + self.text())
 
 
+def end_servers(servers):
+    """Ends a cluster after its test, and kills the last of several servers to exit. That is the
+    leader, which would wait two election timeouts for a successor."""
+    running = [each for each in servers if each.running()]
+    for server in running:
+        if server.paused:
+            server.go_on()
+        server.process.terminate()
+    left_max = 1 if len(running) > 1 else 0
+    deadline = time.monotonic() + 20
+    while sum(each.running() for each in running) > left_max and time.monotonic() < deadline:
+        time.sleep(0.01)
+    for server in [each for each in running if each.running()]:
+        plugins = processes_of(server.process.pid)
+        server.kill()
+        # They die with their server, but have files open until then, which fails an unmount.
+        deadline = time.monotonic() + 20
+        while any(map(parent_of, plugins)) and time.monotonic() < deadline:
+            time.sleep(0.01)
+
+
 class Load:
     """Sessions that each add 1 to `counter-N`, until finish() tells them to end."""
 
@@ -212,16 +233,7 @@ class Cluster:
                 lines = server.text().splitlines() if server.process else []
                 print(f'--- the last words of server {i}', *lines[-LAST_LINES:], sep='\n',
                       file=sys.stderr, flush=True)
-        for server in self.servers.values():
-            if server.running():
-                if server.paused:
-                    server.go_on()
-                server.process.terminate()
-        for server in self.servers.values():
-            try:
-                server.stop(20)
-            except AssertionError:
-                pass
+        end_servers(self.servers.values())
         if self.network:
             self.network.close()
         shutil.rmtree(self.folder, ignore_errors=True)
@@ -322,16 +334,18 @@ def wait_until(condition, what, seconds=60):
 
 def processes_of(parent):
     """The numbers of the processes that a server started and that run."""
-    found = []
-    for name in os.listdir('/proc'):
-        try:
-            with open(f'/proc/{name}/stat', encoding='utf-8', errors='replace') as f:
-                state, ppid = f.read().rsplit(')', 1)[1].split()[:2]
-        except (OSError, IndexError):
-            continue
-        if int(ppid) == parent and state != 'Z':
-            found.append(int(name))
-    return found
+    return [int(name) for name in os.listdir('/proc')
+            if name.isdigit() and parent_of(name) == parent]
+
+
+def parent_of(pid):
+    """None if the process has exited."""
+    try:
+        with open(f'/proc/{pid}/stat', encoding='utf-8', errors='replace') as f:
+            state, ppid = f.read().rsplit(')', 1)[1].split()[:2]
+    except (OSError, IndexError):
+        return None
+    return None if state == 'Z' else int(ppid)
 
 
 def flip_byte(path, offset):

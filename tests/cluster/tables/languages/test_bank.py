@@ -103,6 +103,9 @@ class Bank(unittest.TestCase):
             self.cluster.must('status', '--converged', timeout_ms=60_000)
             self.cluster.must('status', '--check')
             self.restore()
+            if SANITIZED:  # only a node that exits normally reports its leaks
+                for server in self.cluster.servers.values():
+                    server.stop()
 
     def load(self, client, seed):
         """Any error but the expected ones ends the test."""

@@ -85,7 +85,9 @@ class CrashesOutsideCommands(BuggyTest):
         bug.touch()
         for _ in range(times):
             node.launch()
-            wait_until(lambda: cluster.cli('snapshot') and not node.running(), 'a crash')
+            # A request to a node that has crashed waits for its whole timeout.
+            wait_until(lambda: cluster.cli('snapshot', timeout_ms=1000) and not node.running(),
+                       'a crash')
         return bug
 
     def check_kills(self, service, function):

@@ -20,11 +20,18 @@ INSERT = 'insert into t values (1)'
 
 
 class WriteLock(unittest.TestCase):
+    cluster: support.Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(support.Cluster(1, plugins=('sql.so',)))
+        support.wait_until(lambda: cls.cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
+
     def setUp(self) -> None:
-        self.cluster = self.enterContext(support.Cluster(1, plugins=('sql.so',)))
-        support.wait_until(lambda: self.cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
         self.holder = sql.connect(self.cluster.endpoints, 'sql', isolation_level=None)
         self.addCleanup(self.holder.close)
+        self.addCleanup(self.holder.rollback)  # releases the lock for the next case
+        self.holder.execute('drop table if exists t')
         self.holder.execute('create table t(v integer)')
         self.holder.execute('begin immediate')
         self.holder.execute('insert into t select count(*) from t')
@@ -105,14 +112,14 @@ class WriteLock(unittest.TestCase):
         def post(**headers: str) -> Answer:
             return gateway.ask('POST', '/v1/sql/sql', json.dumps({'sql': INSERT}), **headers)
 
-        for refused in (post(), post(Idempotency_Key='once')):
+        for refused in (post(), post(Idempotency_Key='posted')):
             self.assertEqual((refused.status, refused.json()['outcome']), (503, 'not_applied'))
             self.assertIn('Retry-After', refused.headers)
         self.holder.commit()
-        first = post(Idempotency_Key='once')
+        first = post(Idempotency_Key='posted')
         self.assertEqual(first.status, 200, first)
         self.holder.execute('begin immediate')  # must not make an applied write look refused
-        self.assertEqual(post(Idempotency_Key='once').body, first.body)
+        self.assertEqual(post(Idempotency_Key='posted').body, first.body)
         self.holder.commit()
         self.assertEqual(self.values(), [0, 1])
 

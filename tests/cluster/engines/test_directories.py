@@ -20,13 +20,23 @@ MIB = 1 << 20
 PROGRAMS = checkout.BUILD / 'plugins-engines'
 SAMPLE = pathlib.Path(__file__).parent / '../../interface/released/directory/level-12.tar.xz'
 MAP_BYTES = 64 * MIB
+ZEROS = bytes(64 << 10)
+
+
+def digest(path):
+    """Most of these files are zeros, which are quicker to compare than to hash."""
+    hashed = hashlib.sha256(b'%d:' % path.stat().st_size)
+    with open(path, 'rb') as file:
+        while block := file.read(len(ZEROS)):
+            hashed.update(b'0' if block == ZEROS else b'1' + block)
+    return hashed.hexdigest()
 
 
 def describe(root):
     """The mode of each entry, and the hash of each file."""
     return {str(path.relative_to(root)): (
         stat.S_IMODE(path.stat().st_mode),
-        hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else None)
+        digest(path) if path.is_file() else None)
         for path in root.rglob('*')}
 
 

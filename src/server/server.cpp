@@ -127,17 +127,12 @@ void RealServer::tell_own(const net::Listener& own, const char* setting, std::st
 
 // What bind_sockets() found is right for a new directory.
 void RealServer::settle_addresses(const raft::BootImage& image) {
-  const Status kept = settle_whereabouts(*fs_, image, clients_, peers_, &options_);
+  std::vector<std::string> warnings;
+  const Status kept = settle_whereabouts(*fs_, image, clients_, peers_, &options_, &warnings);
   if (!kept.is_ok())
     log(RAFTCS_LOG_WARNING,
         "cannot record this node's addresses for the next start: " + kept.text());
-  const Place listed{peers_.listed, clients_.listed};
-  const Place told{options_.peer_advertise, options_.client_advertise};
-  const bool is_set = !peers_.setting.empty() || !clients_.setting.empty();
-  if (!listed.peer_address.empty() && listed != told && !is_set)
-    log(RAFTCS_LOG_INFO, "advertising peer address " + told.peer_address +
-                             " and client address " + told.client_address +
-                             ", which differ from server.cluster");
+  for (const std::string& warning : warnings) log(RAFTCS_LOG_WARNING, warning);
 }
 
 // Only a new directory has to ask, and one whose identity is damaged.

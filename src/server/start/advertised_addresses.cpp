@@ -3,6 +3,7 @@
 #include "server/start/advertised_addresses.hpp"
 
 #include <algorithm>
+#include <format>
 #include <sstream>
 
 #include "net/endpoint.hpp"
@@ -16,7 +17,9 @@ namespace {
 
 constexpr char kName[] = "addresses";
 constexpr char kEnd[] = "end";
+constexpr char kNoListenAddress[] = "-";
 constexpr size_t kLeftAddressesMax = 8;
+constexpr size_t kGivenAddressesMax = 64;
 
 Place configured_place(const raft::BootImage& image, NodeId self) {
   raft::Membership last;
@@ -43,8 +46,10 @@ void append(const char* whose, const AddressHistory& habit, std::string* out) {
   const auto line = [&](const char* what, const std::string& address) {
     if (!address.empty()) *out += std::string(whose) + ' ' + what + ' ' + address + '\n';
   };
-  line("given", habit.given);
-  line("listens", habit.listens);
+  for (const GivenAddress& given : habit.given) {  // release 0.10 reads only the last
+    line("given", given.address);
+    line("listens", given.listens);
+  }
   for (const std::string& address : habit.told) line("told", address);
 }
 
@@ -55,8 +60,8 @@ AddressHistories parse(const std::string& text) {
   std::string whose, what, address;
   while (in >> whose && whose != kEnd && in >> what >> address) {
     AddressHistory& habit = whose == "peers" ? habits.peers : habits.clients;
-    if (what == "given") habit.given = address;
-    if (what == "listens") habit.listens = address;
+    if (what == "given") habit.given.push_back({address, kNoListenAddress});
+    if (what == "listens" && !habit.given.empty()) habit.given.back().listens = address;
     if (what == "told") habit.told.push_back(address);
   }
   return whose == kEnd ? habits : AddressHistories();
@@ -81,18 +86,66 @@ Status write_address_histories(sys::FileSystem& fs, const std::string& directory
   return fs.sync_directory(directory);
 }
 
+void remember_given(const GivenAddress& given, AddressHistory* habit) {
+  std::erase_if(habit->given, [&](const auto& each) { return each.address == given.address; });
+  habit->given.push_back(given);
+  if (habit->given.size() > kGivenAddressesMax) habit->given.erase(habit->given.begin());
+}
+
+// Returns the latest address that was given for this listen address, or else the bound one.
+std::string address_in_force(const Listening& now, const AddressHistory& habit) {
+  const auto found = std::ranges::find(habit.given.rbegin(), habit.given.rend(), now.listens,
+                                       &GivenAddress::listens);
+  return found == habit.given.rend() ? now.bound : found->address;
+}
+
+void consider_listed(const Listening& now, const std::string& configured, AddressHistory* habit) {
+  const GivenAddress listed{now.listed, now.listens};
+  if (now.listed == now.bound) return remember_given(listed, habit);
+  const auto known = std::ranges::find(habit->given, now.listed, &GivenAddress::address);
+  if (known != habit->given.end()) {
+    const bool may_apply = known->listens == now.listens || known->listens == kNoListenAddress;
+    if (now.listed == configured && may_apply) remember_given(listed, habit);
+  } else if (std::ranges::contains(habit->told, now.listed)) {  // its listen address is unknown
+    if (now.listed == configured && address_in_force(now, *habit) != now.bound)
+      remember_given(listed, habit);
+  } else {
+    // An entry that this directory has never seen is stale if the node listens where it is known.
+    remember_given({now.listed, configured == now.bound ? kNoListenAddress : now.listens}, habit);
+  }
+}
+
+// `side` is "peer" or "client". `before` is the history from before this start.
+void warn_about_choice(std::string_view side, const Listening& now, const std::string& configured,
+                       const AddressHistory& before, const std::string& chosen,
+                       std::vector<std::string>* warnings) {
+  if (!now.setting.empty() || now.listed.empty()) return;
+  const bool is_unchanged = !before.told.empty() && before.told.front() == chosen;
+  if (chosen != now.listed) {
+    warnings->push_back(std::format(
+        "advertising the {0} address {1}, because this node's entry in server.cluster, {2}, seems "
+        "out of date. Update the list, or set server.{0}_advertise if the node is reached at {2}",
+        side, chosen, now.listed));
+  } else if (chosen != now.bound && !configured.empty() && chosen != configured && !is_unchanged) {
+    warnings->push_back(std::format(
+        "advertising the {0} address {1} from server.cluster instead of the recorded {2}, although "
+        "this node listens on {3}. If the list is out of date, set server.{0}_advertise",
+        side, chosen, configured, now.listens));
+  }
+}
+
 }  // namespace
 
 std::string choose_address(const Listening& now, const std::string& configured,
                            AddressHistory* habit) {
   const bool is_first = habit->told.empty();
-  const std::string& given = now.setting.empty() ? now.listed : now.setting;
-  const bool is_news = !given.empty() && given != habit->given;
-  if (is_news) habit->given = given, habit->listens = now.listens;
-  // The given address may have been stale before the file existed. The configuration is then right.
-  const bool is_settled = configured == now.bound && (is_first || !is_news);
-  const bool stands = !habit->given.empty() && habit->listens == now.listens && !is_settled;
-  std::string address = !now.setting.empty() ? now.setting : stands ? habit->given : now.bound;
+  if (!now.setting.empty())
+    remember_given({now.setting, now.listens}, habit);
+  else if (!now.listed.empty())
+    consider_listed(now, configured, habit);
+  // A node that listens at its configured address is reached there, whatever a list says.
+  const bool is_settled = now.setting.empty() && configured == now.bound;
+  std::string address = is_settled ? now.bound : address_in_force(now, *habit);
   // Older releases did not record addresses. Assume that a configured one on this host was ours.
   if (is_first && !configured.empty() && (!now.setting.empty() || is_one_host(configured, address)))
     habit->told = {configured};
@@ -103,13 +156,18 @@ std::string choose_address(const Listening& now, const std::string& configured,
 }
 
 Status settle_whereabouts(sys::FileSystem& fs, const raft::BootImage& image,
-                          const Listening& clients, const Listening& peers, Options* options) {
+                          const Listening& clients, const Listening& peers, Options* options,
+                          std::vector<std::string>* warnings) {
   RCS_ASSIGN(before, read_address_histories(fs, options->data_dir));
   const Place configured = configured_place(image, options->id);
   const bool has_worked = image.snapshot || image.entries.size() > 1;
   AddressHistories habits = before;
   const Place told{choose_address(peers, configured.peer_address, &habits.peers),
                    choose_address(clients, configured.client_address, &habits.clients)};
+  warn_about_choice("peer", peers, configured.peer_address, before.peers, told.peer_address,
+                    warnings);
+  warn_about_choice("client", clients, configured.client_address, before.clients,
+                    told.client_address, warnings);
   options->peer_advertise = told.peer_address;
   options->client_advertise = told.client_address;
   options->left_clients.assign(habits.clients.told.begin() + 1, habits.clients.told.end());

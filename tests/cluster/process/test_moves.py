@@ -117,6 +117,35 @@ class Moves(unittest.TestCase):
             for node in (1, 2, 3):
                 self.check_leads(cluster, node)
 
+    def restart_all(self, cluster, listed):
+        """Starts all members at the cluster's present addresses, and awaits their record."""
+        for node in (1, 2, 3):
+            cluster.servers[node].stop()
+        for node in (1, 2, 3):
+            cluster.servers[node] = cluster.server(node, '--cluster', listed).launch()
+        cluster.leader()
+        there = {n: (f'tcp://{cluster.peer[n]}', f'tcp://{cluster.client[n]}') for n in (1, 2, 3)}
+        for node in (1, 2, 3):
+            support.wait_until(lambda n=node: self.addresses(cluster, n) == there, 'the record', 30)
+
+    def test_the_first_list_does_no_harm_after_all_members_have_moved(self):
+        with members.Members(3) as cluster:
+            cluster.found((1, 2, 3))
+            cluster.leader()
+            first, places = self.listed(cluster), (dict(cluster.peer), dict(cluster.client))
+            for kind in (cluster.peer, cluster.client):
+                kind.update(zip((1, 2, 3), (f'127.0.0.1:{p}' for p in support.free_ports(3))))
+            self.restart_all(cluster, self.listed(cluster))
+            for node, kinds in ((1, []), (2, [cluster.peer, cluster.client])):
+                self.restart_at(cluster, node, kinds, '--cluster', first)
+                status = cluster.status(node)
+                self.assertEqual((status['peer_address'], status['client_address']),
+                                 (f'tcp://{cluster.peer[node]}', f'tcp://{cluster.client[node]}'))
+                cluster.servers[node].says('set server.peer_advertise')
+                self.check_leads(cluster, node)
+            cluster.peer, cluster.client = places
+            self.restart_all(cluster, first)
+
     def test_a_single_node_moves_despite_an_outdated_member_list(self):
         with members.Members(1) as cluster:
             listed = f'1=tcp://{cluster.peer[1]}/tcp://{cluster.client[1]}'

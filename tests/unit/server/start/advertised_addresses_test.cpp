@@ -51,6 +51,55 @@ TEST(Whereabouts, TheListedAddressIsKeptBehindPortMapping) {
   EXPECT_TRUE(node.has_left(kName));
 }
 
+TEST(Whereabouts, TheFirstListIsStaleAfterAMoveWithANewList) {
+  for (const std::string& configured : {kNew, kOld}) {  // the move may not be recorded yet
+    Starts node(kOld);
+    node.start(kOld, kOld);
+    node.start(kNew, kNew);
+    node.configured = configured;
+    EXPECT_EQ(node.start(kNew, kOld), kNew);
+    for (int port = 10; port < 30; ++port) {
+      const std::string moved = "tcp://h:" + std::to_string(port);
+      EXPECT_EQ(node.start(moved, kOld), moved);
+    }
+    EXPECT_EQ(node.start(kOld, kOld), kOld) << "it is back";
+  }
+}
+
+TEST(Whereabouts, AMoveBackBehindTheSamePortMappingNeedsASetting) {
+  const std::string other = "tcp://m:9";
+  Starts node(kName);
+  node.start(kOld, kName);
+  EXPECT_EQ(node.start(kOld, other), other);
+  EXPECT_EQ(node.start(kOld, kName), kName) << "the configuration still has it";
+  node.configured = other;
+  EXPECT_EQ(node.start(kOld, other), other);
+  EXPECT_EQ(node.start(kOld, kName), other) << "the list may be the old one";
+  EXPECT_EQ(node.start(kOld, kName, kName), kName);
+  EXPECT_EQ(node.start(kOld, kName), kName) << "the setting is needed once";
+}
+
+TEST(Whereabouts, AListedAddressAppliesAgainAtItsListenAddress) {
+  const std::string other = "tcp://m:9";
+  Starts node(kName);
+  node.start(kOld, kName);
+  node.configured = node.start(kNew, other);
+  EXPECT_EQ(node.start(kNew, kName), other);
+  EXPECT_EQ(node.start(kOld, kName), kName);
+}
+
+TEST(Whereabouts, AStaleEntryIsRecognizedWithoutItsListenAddress) {
+  Starts upgraded(kNew);  // release 0.10 kept only the latest given address
+  upgraded.habit = {{{kNew, kNew}}, {kNew, kOld}};
+  EXPECT_EQ(upgraded.start(kNewer, kOld), kNewer);
+  Starts replaced(kNew);  // its disk is younger than the move
+  replaced.start(kNew);
+  EXPECT_EQ(replaced.start(kNew, kOld), kNew);
+  replaced.configured = replaced.start(kNewer, kOld);
+  EXPECT_EQ(replaced.configured, kNewer);
+  EXPECT_EQ(replaced.start(kNew, kOld), kNew);
+}
+
 TEST(Whereabouts, AnAddressSetByAnOperatorDoesNotCountAsAFormerAddress) {
   Starts node;
   EXPECT_EQ(node.start(kOld), kOld);
@@ -88,7 +137,8 @@ class WhereaboutsFile : public testing::Test {
     ASSERT_TRUE(disk_.make_directories("/d").is_ok());
   }
   // Starts a node that listens on these peer and client addresses, with the initial cluster list.
-  void start(const std::string& peers, const std::string& clients) {
+  void start(const std::string& peers, const std::string& clients,
+             const std::string& listed_peers = "tcp://h:10") {
     raft::Member self;
     self.id = NodeId(1);
     self.peer_address = "tcp://h:10";
@@ -103,8 +153,9 @@ class WhereaboutsFile : public testing::Test {
     other.index = Index(2);
     image.entries = {config, other};
     options_ = fresh();
+    warnings_.clear();
     const Status done = settle_whereabouts(disk_, image, {"", "tcp://h:11", clients, clients},
-                                           {"", "tcp://h:10", peers, peers}, &options_);
+                                           {"", listed_peers, peers, peers}, &options_, &warnings_);
     EXPECT_TRUE(done.is_ok()) << done.text();
   }
   Options fresh() const {
@@ -115,6 +166,7 @@ class WhereaboutsFile : public testing::Test {
   }
   sim::SimDisk disk_;
   Options options_;
+  std::vector<std::string> warnings_;
 };
 
 TEST_F(WhereaboutsFile, RemembersAddressesAcrossRestarts) {
@@ -128,6 +180,23 @@ TEST_F(WhereaboutsFile, RemembersAddressesAcrossRestarts) {
   start("tcp://h:20", "tcp://h:21");
   EXPECT_EQ(options_.peer_advertise, "tcp://h:20");
   EXPECT_EQ(options_.other_place, (Place{"tcp://h:10", "tcp://h:21"})) << "both are tried";
+}
+
+TEST_F(WhereaboutsFile, ADoubtfulChoiceNamesTheSetting) {
+  const auto warns = [this] {
+    return warnings_.size() == 1 && warnings_[0].contains("set server.peer_advertise");
+  };
+  start("tcp://h:10", "tcp://h:11");
+  start("tcp://h:20", "tcp://h:11", "tcp://h:20");
+  EXPECT_TRUE(warnings_.empty());
+  start("tcp://h:20", "tcp://h:11");
+  EXPECT_EQ(options_.peer_advertise, "tcp://h:20");
+  EXPECT_TRUE(warns());
+  start("tcp://h:20", "tcp://h:11", kName);
+  EXPECT_EQ(options_.peer_advertise, kName);
+  EXPECT_TRUE(warns());
+  start("tcp://h:20", "tcp://h:11", kName);
+  EXPECT_TRUE(warnings_.empty());
 }
 
 TEST_F(WhereaboutsFile, WithoutTheFileBothAddressesAreTried) {

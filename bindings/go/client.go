@@ -312,6 +312,8 @@ func (c *Client) Connected(ctx context.Context) error {
 		}
 		c.mu.RUnlock()
 		switch status {
+		case C.RAFTCS_ERR_SESSION_REJECTED: // c.trouble is about an earlier attempt
+			return refusal(status, "")
 		case C.RAFTCS_ERR_TIMED_OUT, C.RAFTCS_ERR_NO_LEADER, C.RAFTCS_ERR_UNREACHABLE,
 			C.RAFTCS_ERR_BUSY, C.RAFTCS_ERR_RESOURCE_LIMIT:
 			if ctx.Err() == nil {

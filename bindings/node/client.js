@@ -32,6 +32,7 @@ const CLOSED = -205;
 // after WRONG_CLUSTER or VERSION_MISMATCH only if all servers report that.
 const NOT_YET = new Set([-203, BUSY, -201, -202, -103]);
 const OF_ONE_SERVER = new Set([-311, -402]);
+const SESSION_REJECTED = -310;
 const COLUMNS = 10;
 const EVENT = { REPLY: 1, QUERY_REPLY: 2, SERVER_REQUEST: 4, CLIENT_STATE: 5, SESSION_LOST: 6,
   CLOSED: 10 };
@@ -183,7 +184,8 @@ class Client {
         clearTimeout(timer);
         this.#watchers.delete(look);
         if (status === OK) resolve();
-        else reject(refusal(status, this.#trouble));
+        // After a rejection, the trouble is that of an earlier attempt.
+        else reject(refusal(status, status === SESSION_REJECTED ? '' : this.#trouble));
       };
       this.#watchers.add(look);
       if (timeout !== Infinity) timer = setTimeout(look, milliseconds(timeout), true);

@@ -526,7 +526,7 @@ components:
       description: The token is missing or unknown.
       content: *problem
     Forbidden:
-      description: The token lacks the role, or the request is cross-origin.
+      description: The token or the gateway's key lacks the role, or the request is cross-origin.
       content: *problem
     NotFound:
       description: There is no such key or service.

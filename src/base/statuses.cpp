@@ -72,7 +72,8 @@ constexpr StatusRow kStatusRows[] = {
     {RAFTCS_ERR_SESSION_TAKEN, "SESSION_TAKEN", kFatal, kUnknown,
      "Another client continued this session."},
     {RAFTCS_ERR_SESSION_REJECTED, "SESSION_REJECTED", kFatal, kNotApplied,
-     "The cluster refused to open the session."},
+     "The cluster refused to open the session. With keys, the client needs the role read, write or "
+     "admin in security.allow on every server, and a queue worker needs write."},
     {RAFTCS_ERR_WRONG_CLUSTER, "WRONG_CLUSTER", kNo, kNotApplied,
      "The server belongs to another cluster."},
 

@@ -157,6 +157,8 @@ Status LeaderCalls::join(const std::function<Result<std::string>()>& own_status,
   for (std::string reason;; std::this_thread::sleep_for(kJoinPause)) {
     RCS_ASSIGN(own, own_status());
     Status step = connection.join_step(own, wants_vote, deadline);
+    if (step.code() == RAFTCS_ERR_PERMISSION_DENIED)  // the first step would name the role read
+      return step.with_context("joining needs the role admin for this server's key");
     if (step.is_ok() || !join_may_retry(step.code())) return step;
     if (reason.empty() || step.code() != RAFTCS_ERR_TIMED_OUT) reason = step.text();
     if (sys::mono_now() >= deadline)

@@ -37,6 +37,8 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
     finish_close(s, fate, now);
     return;
   }
+  if (status == RAFTCS_ERR_SESSION_REJECTED)
+    s.rejection = text + ". To retry, open the client again";
   const bool moves = s.options.renew_on_new_cluster && s.options.cluster.is_zero() &&
                      status == RAFTCS_ERR_WRONG_CLUSTER;
   const bool has_expired = status == RAFTCS_ERR_SESSION_EXPIRED;

@@ -25,6 +25,7 @@ constexpr const char* kAmbiguousText =
     "new, submit it again. Resubmit a token's commands before any other";
 
 const char* lost_session_text(const Session& s) {
+  if (s.lost_status == RAFTCS_ERR_SESSION_REJECTED) return s.rejection.c_str();
   if (s.lost_status == RAFTCS_ERR_SESSION_EXPIRED)
     return "the session is lost. Open the client again, or set client.expiry = renew";
   if (s.lost_status != RAFTCS_ERR_WRONG_CLUSTER)

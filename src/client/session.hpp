@@ -94,6 +94,7 @@ struct Session {
   SessionState shown = SessionState::disconnected;
   bool closing = false;
   raftcs_status_t lost_status = RAFTCS_OK;
+  std::string rejection;  // for the calls that follow a loss with SESSION_REJECTED
 
   Identity who;
   Search search;

@@ -128,7 +128,7 @@ std::optional<Answer> Gateway::refuse(const Grant* grant, Role role, const std::
   if (grant == nullptr || grant->has(role, service)) return std::nullopt;
   const std::string wanted = role == Role::read ? "read" : "write";
   return problem(403, "The token of '" + grant->name + "' lacks the role " + wanted + " or " +
-                          wanted + ":" + service + ".");
+                          wanted + ":" + service + ". Add it in the gateway's file of tokens.");
 }
 
 std::optional<Answer> Gateway::authorize(Accepted* request) const {

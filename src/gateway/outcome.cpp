@@ -36,6 +36,7 @@ unsigned status_of_refusal(raftcs_status_t status) {
     case RAFTCS_ERR_TOO_LARGE:
       return 413;
     case RAFTCS_ERR_PERMISSION_DENIED:
+    case RAFTCS_ERR_SESSION_REJECTED:
       return 403;
     case RAFTCS_ERR_INVALID_ARGUMENT:
     case RAFTCS_ERR_MALFORMED:
@@ -66,7 +67,7 @@ bool has_lost_session(raftcs_status_t status) {
 // A server may refuse so without looking at the idempotency key, and the cause may be new.
 bool may_hide_earlier_attempt(raftcs_status_t status) {
   return status == RAFTCS_ERR_NOT_FOUND || status == RAFTCS_ERR_PERMISSION_DENIED ||
-         status == RAFTCS_ERR_PLUGIN_FAILED;
+         status == RAFTCS_ERR_SESSION_REJECTED || status == RAFTCS_ERR_PLUGIN_FAILED;
 }
 
 }  // namespace

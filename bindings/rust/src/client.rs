@@ -175,6 +175,8 @@ impl Client {
         let shared = self.shared();
         match unsafe { sys::raftcs_client_wait_connected(shared.client, ms) } {
             sys::OK => Ok(()),
+            // The trouble is that of an earlier attempt.
+            status @ sys::ERR_SESSION_REJECTED => Err(Error::refusal(status, "")),
             status => Err(Error::refusal(status, &shared.trouble.lock().unwrap())),
         }
     }

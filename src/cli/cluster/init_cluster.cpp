@@ -15,7 +15,11 @@
 namespace tools {
 namespace {
 
+// Who runs the members. An embedding program also uses its member's key as a client.
+enum class NodeHost : uint8_t { daemon, program };
+
 struct InitRequest {
+  NodeHost host = NodeHost::daemon;
   std::string directory, admin, install_dir;
   std::vector<std::string> members;
 };
@@ -88,12 +92,12 @@ std::string make_key_in(const std::filesystem::path& folder, const std::string& 
 }
 
 std::string server_settings(const InitialCluster& cluster, size_t place,
-                            const std::filesystem::path& folder) {
+                            const std::filesystem::path& folder, const std::string& data) {
   const auto line = [](const std::string& name, const std::string& value) {
     return name + " = " + Json(value).dump() + "\n";
   };
   const InitialMember& member = cluster.members[place];
-  return "[server]\nid = " + std::to_string(place + 1) + "\n" + line("data", "/var/lib/raftcs") +
+  return "[server]\nid = " + std::to_string(place + 1) + "\n" + line("data", data) +
          line("log_level", "info") + line("client_listen", member.client_address) +
          line("peer_listen", member.peer_address) + line("cluster", cluster.list) +
          "\n[security]\n" + line("key", folder / "node.key") + line("allow", folder / "allow");
@@ -106,11 +110,12 @@ std::string shell_export(const std::string& name, const std::string& value) {
 // The files are written into `draft`, and name each other by their later place in `target`.
 void write_cluster_files(const InitRequest& request, const InitialCluster& cluster,
                          const std::filesystem::path& draft, const std::filesystem::path& target) {
+  const bool is_embedded = request.host == NodeHost::program;
   std::string allow, server_keys;
   std::vector<std::string> endpoints;
   for (const InitialMember& member : cluster.members) {
     const std::string key = make_key_in(draft / member.name, "node");
-    allow += key + " " + member.name + " peer\n";
+    allow += key + " " + member.name + (is_embedded ? " peer,read,write,admin\n" : " peer\n");
     server_keys += key + "\n";
     endpoints.push_back(member.client_address);
   }
@@ -125,8 +130,11 @@ void write_cluster_files(const InitRequest& request, const InitialCluster& clust
     const std::string& name = cluster.members[place].name;
     const auto folder =
         request.install_dir.empty() ? target / name : std::filesystem::path(request.install_dir);
+    // A program has no flag --data, and no package has made a directory for it.
+    const std::string data =
+        is_embedded && request.install_dir.empty() ? (folder / "data").native() : "/var/lib/raftcs";
     write_public_file(draft / name / "allow", allow);
-    write_public_file(draft / name / "server.toml", server_settings(cluster, place, folder));
+    write_public_file(draft / name / "server.toml", server_settings(cluster, place, folder, data));
   }
 }
 
@@ -170,10 +178,12 @@ int init_cluster(const InitRequest& request) {
   }
   sync_directory_of(target);
   const std::string& at = target.native();
-  write_out(request.install_dir.empty()
-                ? "Start each member N: raftcs-server --config " + at + "/nodeN/server.toml\n"
-                : "Copy the files in " + at + "/nodeN to " + request.install_dir +
-                      " on member N, and start it.\n",
+  const std::string start = request.host == NodeHost::program
+                                ? "In the program of each member N, load the settings "
+                                : "Start each member N: raftcs-server --config ";
+  write_out(request.install_dir.empty() ? start + at + "/nodeN/server.toml\n"
+                                        : "Copy the files in " + at + "/nodeN to " +
+                                              request.install_dir + " on member N, and start it.\n",
             After::kDoing);
   write_out("Then use the cluster: . " + at + "/" + request.admin + "/env && raftcs status\n",
             After::kDoing);
@@ -199,6 +209,9 @@ void add_init_cluster_command(CLI::App& app, Context& context) {
       ->add_option("--install-dir", request->install_dir,
                    "where each member will have its files; default: where they are written")
       ->type_name("DIR");
+  command->add_flag_callback(
+      "--embedded", [request] { request->host = NodeHost::program; },
+      "for programs that embed the members: their keys also get the roles read, write and admin");
   command->callback(
       [&context, request] { context.action = [request] { return init_cluster(*request); }; });
 }

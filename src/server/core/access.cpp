@@ -1,6 +1,7 @@
 // access.cpp: see access.hpp.
 #include "server/core/access.hpp"
 
+#include <format>
 #include <utility>
 
 namespace raftcs::server {
@@ -22,7 +23,10 @@ const std::string& Access::name_of(const CurveKey& key) const {
 }
 
 static Status with_needed_role(const Status& refusal, const std::string& role) {
-  return {refusal.code(), refusal.text() + ". That needs the role " + role};
+  return {refusal.code(),
+          std::format("{}. That needs the role {}. Add it in security.allow on every server, and "
+                      "reload them",
+                      refusal.text(), role)};
 }
 
 Status Access::to_open(const CurveKey& key) {
@@ -64,7 +68,7 @@ Status Access::to_vouch(const CurveKey& key) {
   if (list_ == nullptr) return {};
   const config::Grant* grant = find(key);
   if (grant != nullptr && grant->has(config::Role::vouch)) return {};
-  return refuse(grant, "name a user, as a gateway with tokens does, which needs the role vouch");
+  return with_needed_role(refuse(grant, "name a user, as a gateway with tokens does"), "vouch");
 }
 
 Status Access::to_omit_user(const CurveKey& key) {

@@ -25,7 +25,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     rcs_process_tests(tool_advice early_start)
     if(TARGET raftcs-gateway)
       rcs_process_tests(gateway gateway_counting gateway_protocol gateway_settings sql_kept_rows)
-      rcs_process_tests(gateway_empty_lines)
+      rcs_process_tests(gateway_empty_lines gateway_roles)
     endif()
   endif()
   # Skipped, and counted so, where no browser or no Prometheus is installed.

@@ -32,10 +32,10 @@ class Case(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    def init(self, count):
+    def init(self, count, *flags):
         ports = free_ports(2 * count)
         self.endpoints = [f'127.0.0.1:{port}' for port in ports[:count]]
-        self.must('init-cluster', self.files, '--admin', 'alice',
+        self.must('init-cluster', self.files, '--admin', 'alice', *flags,
                   *(f'127.0.0.1:{peer}/{client}'
                     for peer, client in zip(ports[count:], self.endpoints)))
 
@@ -203,6 +203,54 @@ class InitCluster(Case):
         again = support.cli('init-cluster', self.files, 'a', '--admin', 'alice')
         self.assertIn('already exists', again.stderr)
         self.assertEqual((self.files / 'node1/node.key').read_text(), key)
+
+
+class Embedded(Case):
+    """A C program runs three members from the files of `init-cluster`."""
+    CALLS = ('open', 'prepared', 'command', 'query', 'stale')
+
+    def run_program(self, mode):
+        """Returns the status and the text of each call at each member, by the kind of call."""
+        here, program = pathlib.Path(__file__).parent, self.folder / 'program'
+        subprocess.run(['cc', f'-I{here.parents[2]}/include', here / 'embedded_nodes.c', '-o',
+                        program, f'-L{support.BUILD}', f'-Wl,-rpath,{support.BUILD}', '-lraftcs'],
+                       check=True)
+        done = subprocess.run([program, mode, self.plugins,
+                               *sorted(self.files.glob('node*/server.toml'))],
+                              capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        results = {}
+        for line in done.stdout.splitlines():
+            what, status, text = line.split('\t')
+            results.setdefault(what, []).append((status, text))
+        return results
+
+    def check_all_calls_work(self, mode):
+        self.init(3, '--embedded')
+        results = self.run_program(mode)
+        for what in ('join', 'admin', *self.CALLS):
+            self.assertEqual([status for status, _ in results[what]], ['OK'] * 3, results[what])
+
+    def test_the_initial_members(self):
+        self.check_all_calls_work('listed')
+
+    def test_members_that_join(self):
+        self.check_all_calls_work('joining')
+
+    def test_without_the_flag_each_error_names_the_role(self):
+        self.init(3)
+        for file in self.files.glob('node*/server.toml'):
+            file.write_text(file.read_text().replace('/var/lib/raftcs', f'{file.parent}/data'))
+        results = self.run_program('listed')
+        for what in self.CALLS:
+            for status, text in results[what]:
+                self.assertEqual(status, 'SESSION_REJECTED', what)
+                self.assertRegex(text, 'needs the role read.*write.*security.allow on every server')
+        forwarded = [result for result in results['admin'] if result[0] != 'OK']
+        self.assertGreaterEqual(len(forwarded), 2)  # The leader's own call needs no role.
+        for status, text in results['join'] + forwarded:
+            self.assertEqual(status, 'PERMISSION_DENIED')
+            self.assertRegex(text, 'needs the role admin.*security.allow on every server')
 
 
 class Modes(Case):

@@ -89,7 +89,8 @@ TEST(Access, PermissionChangesApplyImmediately) {
   EXPECT_EQ(refused->status, RAFTCS_ERR_PERMISSION_DENIED);
   EXPECT_EQ(refused->text,
             "the key 'bob' may not write to service 'ledger': security.allow gives it read. "
-            "That needs the role write or write:ledger");
+            "That needs the role write or write:ledger. Add it in security.allow on every server, "
+            "and reload them");
   // X11: bob may have missed the refusal, so the next command must not overtake that one.
   w.cluster.node(1).set_access(list(line('c', "bob read,write")));
   w.bob.command(2, 2);

@@ -138,6 +138,8 @@ public final class Client implements AutoCloseable {
                         || OF_ONE_SERVER.contains(status) && info().state() != State.DISCONNECTED;
         if (status == Status.OK) {
             found.complete(null);
+        } else if (status == Status.SESSION_REJECTED) { // the trouble is of an earlier attempt
+            found.completeExceptionally(RaftcsException.refusal(status));
         } else if (!goesOn || isLate) {
             found.completeExceptionally(
                     RaftcsException.of(status, Outcome.NOT_APPLIED, link.trouble()));

@@ -186,6 +186,28 @@ final class StateTest {
         Wire.require(seen.equals("[[[ann, bob], [b, a], [tea]], 1, [own], []]"), seen);
     }
 
+    private static final class Finals extends StateMachine {
+        final String label = new String("shop");
+        final Map<String, Long> owners = new LinkedHashMap<>();
+        final List<String> names = new ArrayList<>();
+    }
+
+    /** From Java 26 on, the JVM warns when reflection sets a final field. */
+    private static void finalFieldsKeepTheirObjects() throws IllegalAccessException {
+        Finals state = new Finals();
+        state.owners.put("ann", 1L);
+        state.names.add("bob");
+        byte[] allFields = Wire.encode(new StateCodec(new Finals()).encode(state, true));
+        Finals copy = new Finals();
+        List<Object> own = List.of(copy.label, copy.owners, copy.names);
+        Object parsed = Wire.parse(allFields, Wire.STATE_DEPTH_MAX);
+        StateCodec.restore(copy, parsed, new Refill(copy, Finals::new));
+        Wire.require(
+                copy.label == own.get(0) && copy.owners == own.get(1) && copy.names == own.get(2),
+                "a final field was set");
+        Wire.require(own.toString().equals("[shop, {ann=1}, [bob]]"), "restored " + own);
+    }
+
     private static final class Hiding extends StateMachine {
         Map<String, Long> owners = new LinkedHashMap<>();
         final Map<String, List<Long>> queues = new TreeMap<>(Map.of("a", new ArrayList<>()));
@@ -228,6 +250,7 @@ final class StateTest {
         aSharedDefaultKeepsItsChanges();
         accessOrderAndConstantsSurvive();
         viewsFollowTheRestoredState();
+        finalFieldsKeepTheirObjects();
         viewsOfReplacedCollectionsAreReported();
         aChangedStaticDefaultIsReportedOnce();
         libraryClassesSurvive();

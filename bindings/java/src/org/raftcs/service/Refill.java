@@ -15,15 +15,16 @@ import java.util.function.Supplier;
 
 /**
  * Moves restored content into the collections that the constructor has made, because a transient
- * field may hold a view of them, such as keySet(). That is right only for collections that no
- * command can replace: those in final fields, also within records.
+ * field may hold a view of them, such as keySet(), and the JVM objects to setting a final field.
+ * That is right only for collections that no command can replace: those in final fields, also
+ * within records.
  */
 final class Refill {
     private final Map<Object, Integer> references = new IdentityHashMap<>();
 
     /** A second instance reveals the static collections, which a restore must not change. */
     Refill(StateMachine fresh, Supplier<? extends StateMachine> factory) {
-        if (hasTransientReference(fresh.getClass())) {
+        if (Shape.membersOf(fresh.getClass()).stream().anyMatch(Shape.Member::isFinal)) {
             count(fresh);
             count(factory.get());
         }

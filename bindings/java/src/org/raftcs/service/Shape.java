@@ -52,6 +52,10 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
             this(name, shape, field, Wire.utf8(name), new Encoded(Wire.encode(name)));
         }
 
+        boolean isFinal() {
+            return Modifier.isFinal(field.getModifiers());
+        }
+
         /** Its value for a snapshot. */
         Object checked(Object owner) {
             Object value = get(owner);

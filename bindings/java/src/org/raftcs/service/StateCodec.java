@@ -1,6 +1,5 @@
 package org.raftcs.service;
 
-import java.lang.reflect.Modifier;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -128,8 +127,12 @@ final class StateCodec {
                 Object value = decoder.value(member.shape(), given.remove(member.name()));
                 Object own = member.get(fresh);
                 Object ordered = inOrderOf(own, value);
-                boolean isFinal = Modifier.isFinal(member.field().getModifiers());
-                member.field().set(fresh, isFinal ? refill.merge(own, ordered) : ordered);
+                Object wanted = member.isFinal() ? refill.merge(own, ordered) : ordered;
+                // From Java 26 on, the JVM warns when reflection sets a final field.
+                boolean isScalar = member.shape().parts().isEmpty() && !(own instanceof Record);
+                if (wanted != own && !(isScalar && Objects.equals(wanted, own))) {
+                    member.field().set(fresh, wanted);
+                }
             }
         }
         Decoder.refuseUnknown(given, fresh.getClass());

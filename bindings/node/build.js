@@ -1,5 +1,5 @@
-// build.js: compiles addon/*.c for the Node.js that runs this. npm runs it when it installs the
-// package.
+// build.js: compiles addon/*.c for the Node.js that runs this. npm runs it when it packs the
+// package, because npm 12 skips the script of an installation unless the user has approved it.
 //
 // Not node-gyp, which would fetch headers from elsewhere: they are where Node.js is installed.
 // With --check this only says what is missing. With --with-library it also builds libraftcs if none

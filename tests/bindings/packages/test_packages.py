@@ -8,6 +8,7 @@ Nothing is fetched from elsewhere: the repository is a snapshot of the tree with
 """
 import glob
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -63,10 +64,15 @@ def python(source, url, app):
 
 def node(source, url, app):
     run("npm", "init", "--yes", folder=app)
-    wanted = f"git+{url}"
+    with open(os.path.join(ROOT, "bindings/node/README.md"), encoding="utf-8") as page:
+        options, = re.findall(r"^npm install (.*)git\+URL", page.read(), re.M)
+    wanted = [*options.split(), f"git+{url}"]
     if source:
-        wanted = "./" + run("npm", "pack", "--silent", source, folder=app).split()[-1]
-    run("npm", "install", "--offline", "--no-audit", wanted, folder=app)
+        tarball = run("npm", "pack", "--silent", source, folder=app).split()[-1]
+        wanted = ["--ignore-scripts", f"./{tarball}"]
+    # By default, npm 12 refuses git URLs and runs no script of a dependency.
+    run("npm", "install", "--offline", "--no-audit", *wanted, folder=app,
+        npm_config_allow_git="none")
     shutil.copy(os.path.join(ROOT, "bindings/node/example.js"), app)
     return "node", "example.js"
 

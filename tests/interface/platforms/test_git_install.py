@@ -18,7 +18,7 @@ class GitUrl(PlatformCase):
 
     def test_npm(self) -> None:
         (self.folder / 'package.json').write_text('{}')
-        run('npm', 'install', '--offline', '--no-audit', URL, cwd=self.folder,
+        run('npm', 'install', '--offline', '--no-audit', '--allow-git=root', URL, cwd=self.folder,
             timeout_s=BUILD_TIMEOUT_S)
         self.check('node', '-p', 'require("raftcs"); fs.readFileSync("/proc/self/maps", "utf8")')
 

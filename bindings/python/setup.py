@@ -27,7 +27,8 @@ def extension_options(folder: str) -> dict[str, Any]:
         'raftcs._rows', sorted(glob.glob(os.path.join(folder, '*.c'))),
         depends=[os.path.join(folder, 'codec.h')], optional=True, py_limited_api=True,
         # Debug information would hold pip's temporary folder, so each zipapp would differ.
-        extra_compile_args=['-std=c23', '-fvisibility=hidden', '-g0'])
+        # Debian's Python compiles with the system's GCC 12, which knows C23 only as c2x.
+        extra_compile_args=['-std=c2x', '-fvisibility=hidden', '-g0'])
     return {'ext_modules': [extension], 'cmdclass': {'build_ext': BuildExtension},
             'options': {'bdist_wheel': {'py_limited_api': 'cp39'}}}
 

@@ -68,7 +68,9 @@ class Packages(unittest.TestCase):
 
     @unittest.skipUnless(HAS_PYTHON_HEADERS, 'needs libpython3-dev')
     def test_pip_builds_the_extension_if_it_can(self) -> None:
-        for compiler, status in (('cc', 'in use'), ('false', 'not in use')):
+        own = run('/usr/bin/python3', '-c',
+                  'import sysconfig; print(sysconfig.get_config_var("CC"))').split()[0]
+        for compiler, status in (('cc', 'in use'), (own, 'in use'), ('false', 'not in use')):
             source = shutil.copytree(ROOT / 'bindings/python', self.folder / compiler,
                                      ignore=shutil.ignore_patterns('build', '__pycache__'))
             target = self.folder / f'{compiler}-installed'

@@ -10,6 +10,8 @@ x-node: &node
   <<: *image
   tmpfs: [/tmp]
   restart: unless-stopped
+  # A stop takes a snapshot for up to 10 s, and waits up to 60 s for a hung plugin.
+  stop_grace_period: 90s
   depends_on:
     init: {condition: service_completed_successfully}
   environment:

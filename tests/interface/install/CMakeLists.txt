@@ -9,6 +9,8 @@ function(rcs_install_test name file)
   set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS install)
 endfunction()
 
+add_test(NAME install_shipped_settings
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_shipped_settings.py)
 if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   rcs_install_test(install test_install.py)
   rcs_install_test(install_from_source test_from_source.py)

@@ -16,7 +16,6 @@
 #include <cstring>
 #include <iterator>
 #include <numeric>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -320,7 +319,7 @@ class CowMap {
       if (!are_ours) all.fill({});
       for (size_t i = 0; i < some; ++i) {
         Value* value = all[i].value;
-        if (value == nullptr) value = &make_place(key_at(from + i), {&all[i], some - i});
+        if (value == nullptr) value = &make_place(key_at(from + i), &all[i], some - i);
         change(from + i, *value);
       }
     }
@@ -499,19 +498,18 @@ class CowMap {
   // Returns the value of the first key. An insert may move the other keys of its leaf, so their
   // search results are discarded.
   template <class K>
-  [[gnu::noinline]] Value& make_place(const K& key, std::span<Found> all) {
+  [[gnu::noinline]] Value& make_place(const K& key, Found* all, size_t count) {
     const Found first = all[0];
     if (first.leaf == nullptr) return (*this)[key];
-    for (Found& other : all)
-      if (other.leaf == first.leaf) other = {};
+    for (size_t i = 0; i < count; ++i)
+      if (all[i].leaf == first.leaf) all[i] = {};
     if (first.leaf->count == kLeafMax) return (*this)[key];
     return insert(*first.leaf, first.at, key);
   }
 
   // Returns the node, after copying it if it is shared. Requires: the holder of `ref` is unshared.
   static Node& own(Ref& ref) {
-    if (ref.is_shared()) [[unlikely]]
-      copy_node(ref);
+    if (__builtin_expect(ref.is_shared(), false)) copy_node(ref);
     return *ref.get();
   }
   [[gnu::noinline]] static void copy_node(Ref& ref) {
@@ -621,6 +619,7 @@ class CowMap<Key, Value, kWidth>::Iterator {
     return *this;
   }
   bool operator==(const Iterator& other) const { return leaf_ == other.leaf_ && at_ == other.at_; }
+  bool operator!=(const Iterator& other) const { return !(*this == other); }
 
  private:
   friend class CowMap;

@@ -30,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include "raftcs_detail/retry_prefix.hpp"
 #include "raftcs_plugin.h"
 
 namespace raftcs_sm {
@@ -60,7 +61,7 @@ struct Type {
   uint32_t call_timeout_ms = 0;     // the longest that a call may take; 0: plugins.timeout_ms
   const char* subscriptions = nullptr;  // commands that the role `read` may send: "watch unwatch"
   int32_t retry_code = 0;               // such a reply does not use up an idempotency key,
-  std::string_view retry_prefix = {};   // if its bytes begin with these
+  RetryPrefix retry_prefix = {};        // if its bytes begin with these
 };
 
 struct Command {

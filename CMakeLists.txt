@@ -61,6 +61,7 @@ set(RAFTCS_PLUGINS_DIR ${CMAKE_INSTALL_LIBDIR}/raftcs/plugins)
 include(cmake/RaftcsCold.cmake)
 include(cmake/RaftcsFolders.cmake)
 include(cmake/RaftcsDependencies.cmake)
+include(cmake/RaftcsRuntime.cmake)
 
 # Ninja starts the compilers in the order in which their targets are defined. The longest jobs come
 # first, so that no processor idles at the end.

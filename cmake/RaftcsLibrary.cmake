@@ -53,14 +53,16 @@ function(rcs_static target from)
   set(object ${PROJECT_BINARY_DIR}/${target}.o)
   set(localize ${PROJECT_SOURCE_DIR}/cmake/RaftcsLocalize.cmake)
   list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE archives)
+  list(JOIN RAFTCS_RUNTIME " " runtime)
   set(hot "")  # first, as in rcs_link_hot_first
   if(ARGN)
     list(TRANSFORM RAFTCS_HOT_TARGETS REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARIABLE hot)
   endif()
   add_custom_command(OUTPUT ${object}
     COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:${from}> ${hot}
-      -Wl,--force-group-allocation -Wl,--start-group ${archives} -Wl,--end-group
+      -Wl,--start-group ${archives} -Wl,--end-group
     COMMAND ${CMAKE_COMMAND} -DOBJECT=${object} -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY}
+      -DCXX=${CMAKE_CXX_COMPILER} -DAR=${CMAKE_AR} -DRUNTIME=${runtime}
       -DOBJCOPY_FLAGS=$<$<NOT:$<CONFIG:Debug>>:--strip-unneeded> -P ${localize}
     DEPENDS ${from} $<TARGET_OBJECTS:${from}> ${ARGN} ${localize}
     COMMENT "Joining the objects of ${target}" COMMAND_EXPAND_LISTS VERBATIM)

@@ -145,7 +145,8 @@ set(CPACK_RAFTCS_SOURCE ${PROJECT_SOURCE_DIR})
 set(library "libraftcs${PROJECT_VERSION_MAJOR}")
 set(same "${library} (= RAFTCS_PACKAGE_VERSION)")
 rcs_package(library ${library} libs "" "Replicated state machines as a service: the library")
-rcs_package(development libraftcs-dev libdevel "${same}, libzmq3-dev, libtomlplusplus-dev"
+rcs_package(development libraftcs-dev libdevel
+  "${same}, libzmq3-dev, libtomlplusplus-dev, libstdc++-12-dev | libstdc++-dev"
   "Headers and static library of raftcs, and what plugins are checked with")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS libmsgpack-cxx-dev)  # for raftcs_service.hpp
 rcs_package(server raftcs-server database "${same}, adduser, debconf (>= 0.5) | debconf-2.0"

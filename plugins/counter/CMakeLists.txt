@@ -1,2 +1,2 @@
 # The example plugin "counter": one number, incremented.
-raftcs_add_plugin(counter counter.cpp)
+raftcs_add_plugin(counter SHARED_RUNTIME counter.cpp)

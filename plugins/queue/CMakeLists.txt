@@ -1,3 +1,3 @@
 # The reference plugin for work dispatch: named queues, workers by capability.
-raftcs_add_plugin(queue queue.cpp dispatcher.cpp book.cpp)
+raftcs_add_plugin(queue SHARED_RUNTIME queue.cpp dispatcher.cpp book.cpp)
 rcs_unity(queue)

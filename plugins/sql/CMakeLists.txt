@@ -46,7 +46,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (two_engines.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
   function(sql_moving name)
-    raftcs_add_plugin(${name} two_engines.cpp)
+    raftcs_add_plugin(${name} SHARED_RUNTIME two_engines.cpp)
     target_compile_definitions(${name} PRIVATE RAFTCS_SQLITE_NEXT_FROM=${RAFTCS_SQLITE_NEXT_FROM})
     foreach(which before next)
       list(POP_FRONT ARGN library)
@@ -70,7 +70,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   if(RAFTCS_SQLITE_NEXT)
     sql_moving(sql ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_NEXT})
   else()
-    raftcs_add_plugin(sql $<TARGET_OBJECTS:sql_objects>)
+    raftcs_add_plugin(sql SHARED_RUNTIME $<TARGET_OBJECTS:sql_objects>)
     target_link_libraries(sql PRIVATE ${first_counts} ${wrapped_math} ${RAFTCS_SQLITE_STATIC}
       ${RAFTCS_MPFR} ${CMAKE_DL_LIBS} m)
   endif()
@@ -80,7 +80,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     set(RAFTCS_SQLITE_NEXT_FROM 15)  # whatever the cache has
     if(RAFTCS_SQLITE_TESTED_NEXT)
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
-      raftcs_add_plugin(sql_next $<TARGET_OBJECTS:sql_objects>)
+      raftcs_add_plugin(sql_next SHARED_RUNTIME $<TARGET_OBJECTS:sql_objects>)
       target_link_libraries(sql_next PRIVATE ${first_counts} ${wrapped_math}
         ${RAFTCS_SQLITE_TESTED_NEXT} ${RAFTCS_MPFR} ${CMAKE_DL_LIBS} m)
       set_target_properties(sql_next PROPERTIES

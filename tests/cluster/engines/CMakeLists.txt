@@ -8,7 +8,7 @@ pkg_check_modules(ROCKSDB QUIET rocksdb)
 pkg_check_modules(LMDB QUIET lmdb)
 
 function(rcs_engine_plugin name source)  # LIBRARY...
-  raftcs_add_plugin(engine_${name} ${source})
+  raftcs_add_plugin(engine_${name} SHARED_RUNTIME ${source})
   target_link_libraries(engine_${name} PRIVATE rcs_flags ${ARGN})
   set_target_properties(engine_${name} PROPERTIES OUTPUT_NAME ${name}
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-engines)

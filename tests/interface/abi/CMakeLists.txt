@@ -28,7 +28,40 @@ foreach(pair "${CMAKE_C_COMPILER}|c99" "${CMAKE_CXX_COMPILER}|c++17" "${CMAKE_CX
             ${CMAKE_CURRENT_SOURCE_DIR}/header_alone.c)
 endforeach()
 
+# Every users' header has the manual's standard. Only those of typed services may need C++20.
+file(GLOB headers ${PROJECT_SOURCE_DIR}/include/*.h* ${PROJECT_SOURCE_DIR}/bindings/cpp/*.hpp)
+if(NOT RAFTCS_SQLITE_INCLUDE)
+  list(FILTER headers EXCLUDE REGEX "_sqlite[.]hpp$")
+endif()
+list(TRANSFORM headers PREPEND -include)
+set(check -Wall -Wextra -Wpedantic ${RAFTCS_WERROR_FLAG} -fsyntax-only
+  -I${PROJECT_SOURCE_DIR}/include -idirafter${RAFTCS_MSGPACK_INCLUDE}
+  -idirafter${RAFTCS_SQLITE_INCLUDE})
+separate_arguments(cxx UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
+list(PREPEND cxx ${CMAKE_CXX_COMPILER})
+set(uses ${CMAKE_CURRENT_SOURCE_DIR}/header_uses.cpp)
+add_test(NAME abi_header_uses_c++20 COMMAND ${cxx} -std=c++20 ${check} ${uses})
+list(FILTER headers EXCLUDE REGEX
+  "_(service|service_classes|proxy|harness|live_query|typed_reply)[.]hpp$")
+add_test(NAME abi_all_headers_c++17 COMMAND ${cxx} -std=c++17 ${check} ${headers} ${uses})
+list(FILTER headers INCLUDE REGEX "[.]h$")
+add_test(NAME abi_all_headers_c99 COMMAND ${CMAKE_C_COMPILER} -std=c99 ${check} ${headers}
+  ${CMAKE_CURRENT_SOURCE_DIR}/header_alone.c)
+
 find_package(Python3 COMPONENTS Interpreter)
+if(Python3_FOUND AND EXISTS /etc/debian_version AND NOT RAFTCS_SANITIZE)
+  set(files "")
+  foreach(target raftcs raftcs_static raftcs-server raftcs-cli raftcs-gateway raftcs-plugin-host
+                 raftcs-plugin-check raftcs-sim kv queue counter sql raftcs_python)
+    if(TARGET ${target})
+      list(APPEND files $<TARGET_FILE:${target}>)
+    endif()
+  endforeach()
+  add_test(NAME abi_debian_runtime COMMAND ${Python3_EXECUTABLE}
+    ${CMAKE_CURRENT_SOURCE_DIR}/debian_runtime.py ${CMAKE_C_COMPILER} ${files})
+else()
+  rcs_skip(abi_debian_runtime "needs Debian, and no sanitizers")
+endif()
 if(Python3_FOUND AND TARGET raftcs)
   add_test(NAME abi_exported_names
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/exported_names.py

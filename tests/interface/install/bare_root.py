@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import subprocess
 
 DPKG = '/var/lib/dpkg'
@@ -66,15 +65,6 @@ def info_files(package: str) -> list[str]:
     return [f'{DPKG}/info/{name}' for name in os.listdir(f'{DPKG}/info') if found.match(name)]
 
 
-def add_cpp_runtime(root: str) -> None:
-    """The packages need the runtime of their compiler, which is newer than Debian's."""
-    os.makedirs(f'{root}/usr/local/lib', exist_ok=True)
-    for name in ('libstdc++.so.6', 'libgcc_s.so.1'):
-        path = subprocess.check_output(['c++', f'-print-file-name={name}'], text=True).strip()
-        shutil.copy(path, f'{root}/usr/local/lib/{name}')
-    subprocess.run(['ldconfig', '-r', root], check=True)
-
-
 def make(root: str, packages: list[str], also: str = '') -> None:
     """Creates the root for these .deb files, without installing them."""
     installed = Installed()
@@ -113,7 +103,8 @@ def make(root: str, packages: list[str], also: str = '') -> None:
         file.write(''.join(installed.stanzas[name] + '\n\n' for name in names))
     for name in ('available', 'diversions', 'statoverride'):
         open(f'{root}{DPKG}/{name}', 'w', encoding='ascii').close()
-    add_cpp_runtime(root)
+    # This machine's link libstdc++.so.6 may lead to a newer runtime, which no package has.
+    subprocess.run(['ldconfig', '-r', root], check=True)
     # dpkg's own first run there: it tells all packages of the triggers that they wait for.
     subprocess.run(inside(root, 'dpkg', '--triggers-only', '--pending'), check=True,
                    stdout=subprocess.DEVNULL, env={'PATH': '/usr/sbin:/usr/bin:/sbin:/bin'})

@@ -12,6 +12,7 @@ import io
 import os
 import re
 import shlex
+import shutil
 import signal
 import socket
 import subprocess
@@ -23,6 +24,7 @@ import bare_root
 
 from rig.ports import free_ports
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = os.environ.get('RAFTCS_BUILD_DIR', 'build/release')
 DATA, SETTINGS = 'var/lib/raftcs', 'etc/raftcs/server.toml'
 UNIT = 'usr/lib/systemd/system/raftcs-server.service'
@@ -247,6 +249,37 @@ class Debian(unittest.TestCase):
         self.assertEqual(service.stop(), ('STOPPING=1', 0))
         self.removal()
 
+    def test_debians_compiler_links_both_libraries(self):
+        packages = [self.packages[name] for name in ('libraftcs0', 'libraftcs-dev')]
+        bare_root.make(self.root, packages, also='gcc, libc6-dev, pkgconf')
+        self.install(*packages)
+        for name in ('program.c', 'plugin/sum.c'):
+            shutil.copy(f'{HERE}/{name}', self.root + '/root')
+        self.inside('sh', '-ec', 'mkdir /plugins; gcc -shared -fPIC /root/sum.c -o /plugins/sum.so')
+        for name in ('raftcs', 'raftcs-static'):
+            said = self.inside('sh', '-ec', f'gcc /root/program.c -o /{name} '
+                               f'$(pkg-config --cflags --libs {name}); /{name} /{name}.d /plugins')
+            self.assertIn('total 42', said.splitlines())
+
+    def test_programs_and_plugins_run_on_the_containers_base(self):
+        """That is a minimal Debian, with its own C++ runtime."""
+        packages = list(self.packages.values())
+        bare_root.make(self.root, packages)
+        self.install(*packages)
+        programs = [name for name in os.listdir(self.root + '/usr/bin') if 'raftcs' in name]
+        self.assertIn('raftcs-gateway', programs)
+        plugins = [f'/{PLUGINS}/{name}' for name in os.listdir(f'{self.root}/{PLUGINS}')]
+        self.assertNotRegex(self.inside('ldd', '-r', *plugins, *('/bin/' + x for x in programs)),
+                            'not found|undefined')
+        self.assertIn('--endpoints', self.inside('raftcs', '--help'))  # through std::cout
+
+        built = self.root + '/root/built'
+        run('cmake', '-S', HERE + '/plugin', '-B', built,
+            f'-Draftcs_DIR={self.root}/usr/lib/cmake/raftcs')
+        run('cmake', '--build', built, '--target', 'halves', 'halves_shared')
+        self.inside('raftcs-plugin-check', '--count', '10', '/root/built/halves.so')
+        self.assertRegex(self.inside('ldd', '/root/built/halves_shared.so'), 'GLIBCXX.* not found')
+
     def test_booted(self):
         packages = [self.packages[name] for name in ('libraftcs0', 'raftcs', 'raftcs-server')]
         bare_root.make(self.root, packages, also='systemd')
@@ -279,11 +312,10 @@ class Debian(unittest.TestCase):
 
     def compile_program(self):
         """A state machine that is a program, for the packages' library."""
-        here = os.path.dirname(os.path.abspath(__file__))
         folder = f'{self.root}/usr/lib/raftcs'
-        cc = ('cc', '-I', os.path.join(here, '../../..', 'include'))
-        run(*cc, '-shared', '-fPIC', f'{here}/plugin/sum.c', '-o', folder + '/sum.so')
-        run(*cc, f'{here}/compiles.c', '-L', BUILD, '-lraftcs', '-o', folder + '/compiles')
+        cc = ('cc', '-I', os.path.join(HERE, '../../..', 'include'))
+        run(*cc, '-shared', '-fPIC', f'{HERE}/plugin/sum.c', '-o', folder + '/sum.so')
+        run(*cc, f'{HERE}/compiles.c', '-L', BUILD, '-lraftcs', '-o', folder + '/compiles')
 
     def uses(self):
         """Checks that each package works, and that the server finds its plugins by default."""

@@ -121,6 +121,11 @@ def main():
         run('cmake', '-S', os.path.join(HERE, 'plugin'), '-B', plugin,
             f'-DCMAKE_PREFIX_PATH={prefix}')
         run('cmake', '--build', plugin)
+        for name, is_shared in (('sum', False), ('halves', False), ('halves_shared', True),
+                                ('halves_sanitized', True)):
+            needed = run('readelf', '--dynamic', os.path.join(plugin, name + '.so'))
+            if ('libstdc++' in needed) != is_shared:
+                sys.exit(f'{name}.so has the wrong C++ runtime:\n{needed}')
         plugins = os.path.join(folder, 'plugins')
         os.mkdir(plugins)
         os.rename(os.path.join(plugin, 'sum.so'), os.path.join(plugins, 'sum.so'))

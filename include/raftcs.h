@@ -237,7 +237,7 @@ typedef struct raftcs_event_info_s {
     int32_t retry_after_ms; /* with BUSY: a hint; else 0 */
     uint64_t tag;          /* of the operation; for others the tag of its client or server */
     uint64_t op_id;        /* the operation's number; for a server request its number */
-    uint64_t index;        /* log index that applied the command or served the query; else 0 */
+    uint64_t index;        /* log index of the command, query or server request; else 0 */
     const void *data;
     size_t data_len;
     const char *text;      /* a sentence when status is not OK, else "" */
@@ -283,7 +283,11 @@ enum raftcs_client_state {
 
 enum raftcs_consistency {
     RAFTCS_LINEARIZABLE = 0, /* sees every command that ended before the query began */
-    RAFTCS_STALE = 1         /* what the server that answers has applied */
+    RAFTCS_STALE = 1,        /* what the server that answers has applied */
+    /* Stale, but with all that this client's replies and server requests have shown. It needs a
+     * leader only if the server lags behind those, or once for each service after a resume. Bounds
+     * apply in addition. Commands ignore it, and direct reads refuse it. Since 0.11. */
+    RAFTCS_OWN_WRITES = 2
 };
 
 /* A command with a name runs once, whoever submits it: the cluster knows the first reply to a name

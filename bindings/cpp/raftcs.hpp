@@ -116,14 +116,13 @@ inline void check(raftcs_status_t status, raftcs_error_t* const& error) {
 }
 
 // Refuses a library that is too old. A client, a server and a harness all begin with this check.
-inline void check_library_version() {
-  constexpr uint32_t kOldestMinor = 10;
+inline void check_library_version(uint32_t oldest_minor = 10, const char* who = "this program") {
   const uint32_t major = raftcs_version() >> 24, minor = raftcs_version() >> 16 & 255;
-  if (major == RAFTCS_VERSION_MAJOR && minor >= kOldestMinor) return;
+  if (major == RAFTCS_VERSION_MAJOR && minor >= oldest_minor) return;
   throw Error(RAFTCS_ERR_VERSION_MISMATCH,
               "libraftcs has version " + std::to_string(major) + "." + std::to_string(minor) +
-                  "; this program needs " + std::to_string(RAFTCS_VERSION_MAJOR) + "." +
-                  std::to_string(kOldestMinor) + " or a later minor",
+                  "; " + who + " needs " + std::to_string(RAFTCS_VERSION_MAJOR) + "." +
+                  std::to_string(oldest_minor) + " or a later minor",
               Outcome::kNotApplied);
 }
 
@@ -425,6 +424,7 @@ struct CallOptions {
   uint64_t min_index = 0;
   std::string user{};  // for whom a gateway makes the call; needs a key with the role `vouch`
   bool repeat = false;  // watches: also give an equal result, after a write to what was read
+  bool own_writes = false;  // queries: stale, but with all that replies and pushes have shown
 };
 
 // A durable session with a cluster. submit and query come as callback, future and blocking
@@ -602,6 +602,8 @@ class Client {
     raw.struct_size = sizeof raw;
     raw.timeout_ms = options.timeout.count();
     raw.consistency = options.stale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE;
+    if (options.own_writes) detail::check_library_version(11, "own_writes");
+    if (options.own_writes) raw.consistency = RAFTCS_OWN_WRITES;
     if (!options.name.empty()) raw.name = options.name.c_str();
     if (options.same) raw.same = options.same->data();
     if (options.same) raw.same_len = options.same->size();

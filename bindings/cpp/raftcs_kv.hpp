@@ -332,6 +332,10 @@ class Kv {
       kv.service = owner.service_.c_str();
       kv.timeout_ms = owner.options_.timeout.count();
       kv.consistency = owner.options_.stale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE;
+      if (owner.options_.own_writes) {
+        detail::check_library_version(11, "own_writes");
+        kv.consistency = RAFTCS_OWN_WRITES;
+      }
       if (!owner.options_.name.empty()) kv.name = owner.options_.name.c_str();
       kv.max_age_ms = owner.options_.max_age.count();
       kv.min_index = owner.options_.min_index;

@@ -51,14 +51,14 @@ static int copy(_GoString_ text, char out[256]) {
 
 static raftcs_status_t start(raftcs_client_t *client, int is_query, _GoString_ service,
                              _GoString_ name, const void *same, size_t same_len, uint64_t tag,
-                             const void *bytes, size_t len, int64_t timeout_ms, int is_stale,
+                             const void *bytes, size_t len, int64_t timeout_ms, int consistency,
                              int64_t max_age_ms, uint64_t min_index, uint64_t *out_op_id,
                              raftcs_event_t **out_event, _GoString_ declaration) {
 	char service_text[256], name_text[256];
 	if (!copy(service, service_text) || !copy(name, name_text))
 		return RAFTCS_ERR_INVALID_ARGUMENT;
 	raftcs_call_options_t options = {
-		.struct_size = sizeof options, .timeout_ms = timeout_ms, .consistency = is_stale,
+		.struct_size = sizeof options, .timeout_ms = timeout_ms, .consistency = consistency,
 		.name = name_text[0] ? name_text : NULL, .same = same, .same_len = same_len,
 		.max_age_ms = is_query ? max_age_ms : 0, .min_index = is_query ? min_index : 0};
 	if (_GoStringLen(declaration) > 0) {
@@ -367,6 +367,8 @@ func (c *Client) QueryStale(ctx context.Context, service string, query []byte) (
 type Bounds struct {
 	MaxAge   time.Duration // the maximum age of the state; 0 for any
 	MinIndex uint64        // the lowest Reply.Index or key version to see; 0 for any
+	// OwnWrites requires all that this client's replies and pushes have shown.
+	OwnWrites bool
 }
 
 type boundsKey struct{}
@@ -379,6 +381,11 @@ func WithBounds(ctx context.Context, bounds Bounds) context.Context {
 func (c *Client) call(ctx context.Context, service string, payload []byte, known identity,
 	isQuery, consistency C.int) (reply Reply, err error) {
 	defer func() { c.nameCause(ctx, err) }()
+	if isQuery != 0 {
+		if consistency, err = consistencyOf(ctx, consistency); err != nil {
+			return Reply{}, err
+		}
+	}
 	spentMs := 0
 	if c.isLocal && isQuery != 0 {
 		began := time.Now()
@@ -451,6 +458,17 @@ func (c *Client) timeoutOf(ctx context.Context, spentMs int) C.int64_t {
 		return 1
 	}
 	return C.int64_t(left)
+}
+
+func consistencyOf(ctx context.Context, asked C.int) (C.int, error) {
+	if bounds, _ := ctx.Value(boundsKey{}).(Bounds); !bounds.OwnWrites {
+		return asked, nil
+	}
+	if !hasOwnWrites {
+		return 0, refusal(C.RAFTCS_ERR_VERSION_MISMATCH,
+			"OwnWrites needs libraftcs 0.11 or later; upgrade it")
+	}
+	return C.RAFTCS_OWN_WRITES, nil
 }
 
 func boundsOf(ctx context.Context) (maxAgeMs C.int64_t, minIndex C.uint64_t) {

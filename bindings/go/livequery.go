@@ -63,6 +63,11 @@ func (c *Client) WatchQuery(ctx context.Context, service string, query []byte,
 	if options.Stale {
 		native.consistency = C.RAFTCS_STALE
 	}
+	consistency, err := consistencyOf(ctx, native.consistency)
+	if err != nil {
+		return nil, err
+	}
+	native.consistency = consistency
 	if options.Repeat {
 		native.flags = C.RAFTCS_CALL_REPEAT
 	}

@@ -9,6 +9,8 @@ import "fmt"
 
 const oldestMinor = 10 // a service gets the library of its node
 
+var hasOwnWrites = C.raftcs_version()>>16 >= 11
+
 func init() {
 	version := C.raftcs_version()
 	major, minor := version>>24, version>>16&255

@@ -28,6 +28,7 @@ const BAD_HANDLE = -2;
 const BUSY = -200;
 const CANCELLED = -204;
 const CLOSED = -205;
+const VERSION_MISMATCH = -402;
 // Connecting continues after TIMED_OUT, BUSY, NO_LEADER, UNREACHABLE and RESOURCE_LIMIT. It ends
 // after WRONG_CLUSTER or VERSION_MISMATCH only if all servers report that.
 const NOT_YET = new Set([-203, BUSY, -201, -202, -103]);
@@ -75,6 +76,13 @@ function bounds(maxAge, minIndex) {
   if (!(Number.isSafeInteger(minIndex) && minIndex >= 0))
     throw new RangeError('minIndex must be a log index or a key version');
   return { maxAge: Math.ceil(maxAge), minIndex };
+}
+
+/** Returns a raftcs_consistency. */
+function consistencyOf(stale, ownWrites) {
+  if (!ownWrites) return stale ? 1 : 0;
+  if (native.minorVersion >= 11) return 2;
+  throw refusal(VERSION_MISMATCH, 'ownWrites needs libraftcs 0.11 or later; upgrade it');
 }
 
 /** The error of a call that was not accepted. The handle is gone after close(). */
@@ -200,7 +208,7 @@ class Client {
     return this.#call(0, service, command, options);
   }
 
-  /** Runs a read, which is linearizable unless `stale`, `maxAge` or `minIndex` is set. */
+  /** Runs a read, which is linearizable without `stale`, `ownWrites`, `maxAge` or `minIndex`. */
   query(service, query, options) {
     return this.#call(1, service, query, options);
   }
@@ -212,26 +220,29 @@ class Client {
 
   /** The queries of a class, which block this thread. On an embedded node they also run on it. */
   serviceSync(Class,
-    { service, timeout, stale = false, maxAge = 0, minIndex = 0, repeat, ...unknown } = {}) {
+    { service, timeout, stale, ownWrites, maxAge = 0, minIndex = 0, repeat, ...unknown } = {}) {
     if (Object.values(unknown).some((value) => value !== undefined)) {
       throw new TypeError(
-        'serviceSync() takes only service, timeout, stale, maxAge, minIndex and repeat');
+        'serviceSync() takes only service, timeout, stale, ownWrites, maxAge, minIndex and repeat');
     }
     const timeoutMs = milliseconds(timeout);
     const limits = bounds(maxAge, minIndex);
+    const consistency = consistencyOf(stale, ownWrites);
     const send = (run, codeId, name, payload, declaration, needsIndex) =>
       blockingReply(native.tables.queryWait(this.#handle, run, codeId, name, payload, timeoutMs,
-        Number(stale), limits.maxAge, limits.minIndex, declaration, Number(needsIndex)));
+        consistency, limits.maxAge, limits.minIndex, declaration, Number(needsIndex)));
     return syncProxyOf(Class, service, send, (name, payload, declaration) =>
-      this.#watch(name, payload, { timeout, stale, maxAge, minIndex, repeat, declaration }));
+      this.#watch(name, payload,
+        { timeout, stale, ownWrites, maxAge, minIndex, repeat, declaration }));
   }
 
   /** Opens a watch of the library. Its steps give replies. */
   #watch(service, payload,
-    { timeout, stale = false, maxAge = 0, minIndex = 0, repeat, declaration }) {
+    { timeout, stale, ownWrites, maxAge = 0, minIndex = 0, repeat, declaration }) {
     const limits = bounds(maxAge, minIndex);
     const watch = check(native.tables.watch(this.#handle, service, payload, milliseconds(timeout),
-      Number(stale), limits.maxAge, limits.minIndex, declaration, repeat ? 1 : 0));
+      consistencyOf(stale, ownWrites), limits.maxAge, limits.minIndex, declaration,
+      repeat ? 1 : 0));
     return {
       next: (step) => this.#answer(1, service, payload, step, watch),
       wait: (step) =>
@@ -249,12 +260,12 @@ class Client {
   }
 
   #answer(isQuery, service, payload,
-    { timeout, stale = false, maxAge = 0, minIndex = 0, signal, name, same, declaration } = {},
+    { timeout, stale, ownWrites, maxAge = 0, minIndex = 0, signal, name, same, declaration } = {},
     watch = 0) {
     return new Promise((resolve, reject) => {
       const call = { isQuery, service, payload, timeout: milliseconds(timeout),
-        stale: Number(stale), limits: bounds(maxAge, minIndex), name, same, signal, resolve, reject,
-        declaration, watch, id: 0, forget: undefined };
+        consistency: consistencyOf(stale, ownWrites), limits: bounds(maxAge, minIndex), name, same,
+        signal, resolve, reject, declaration, watch, id: 0, forget: undefined };
       if (typeof payload === 'string') call.payload = Buffer.from(payload);
       if (typeof same === 'string') call.same = Buffer.from(same);
       if (signal) {
@@ -270,7 +281,7 @@ class Client {
     const tag = ++this.#lastTag;
     const id = call.watch ? native.tables.watchNext(this.#handle, call.watch, tag, call.timeout)
       : native.start(this.#handle, call.isQuery, call.service, tag, call.payload, call.timeout,
-        call.stale, call.name, call.same, call.limits.maxAge, call.limits.minIndex,
+        call.consistency, call.name, call.same, call.limits.maxAge, call.limits.minIndex,
         call.declaration);
     if (id === BUSY && this.#pending.size > this.#watchSteps) return false;
     if (id > 0) {

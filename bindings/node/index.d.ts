@@ -31,6 +31,8 @@ export interface CommandOptions extends CallOptions {
 export interface QueryOptions extends CallOptions {
   /** Reads the local state of any server, which may lag. */
   stale?: boolean;
+  /** A stale read that includes all that this client's replies and pushes have shown. */
+  ownWrites?: boolean;
   /** Allows a read that is not linearizable, if the state is at most this many ms old. */
   maxAge?: number;
   /** Allows a read that is not linearizable, if it includes this reply index or key version. */

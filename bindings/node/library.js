@@ -53,4 +53,5 @@ if (version >>> 24 !== MAJOR || ((version >>> 16) & 255) < MINOR) {
     `this package needs ${MAJOR}.${MINOR} or a later minor`);
 }
 
+native.minorVersion = (version >>> 16) & 255;
 module.exports = native;

@@ -87,6 +87,7 @@ raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, 
         wire::join_name(out->service, hash_of_same(o, out->payload), key_within_limit(o.name));
   }
   if (o.consistency == RAFTCS_STALE) out->consistency = wire::Consistency::stale;
+  if (o.consistency == RAFTCS_OWN_WRITES) out->consistency = wire::Consistency::own_writes;
   out->max_age_ms = static_cast<uint64_t>(o.max_age_ms);
   out->min_index = Index(o.min_index);
   int64_t timeout_ms = o.timeout_ms != 0 ? o.timeout_ms : core.limits().timeout_ms;
@@ -190,6 +191,7 @@ Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
   handle->runtime = std::move(runtime);
   handle->settings = values;
   handle->use = options.use = std::make_shared<client::SessionUse>();
+  options.own_writes = std::make_shared<client::OwnWrites>();
   if (options.renew_if_harmless) handle->replaceable_up_to = client::SessionUse::Level::commands;
   if (options.renew_on_expiry) handle->replaceable_up_to = client::SessionUse::Level::relied_on;
   handle->core =

@@ -45,7 +45,8 @@ std::unique_ptr<LocalReader> LocalReader::find(const client::SessionOptions& opt
   auto node = found != nodes.by_address.end() ? found->second.lock() : nullptr;
   if (node == nullptr) return nullptr;
   return std::make_unique<LocalReader>(
-      std::move(node), options.credentials ? options.credentials->own.public_key : CurveKey());
+      std::move(node), options.credentials ? options.credentials->own.public_key : CurveKey(),
+      options.own_writes);
 }
 
 void LocalReader::connected() { has_session_ = true; }
@@ -81,16 +82,20 @@ std::optional<server::LocalAnswer> LocalReader::run(client::Runtime& runtime,
     if (!node_->offers(call.service)) return std::nullopt;
     session = look_up_session(runtime, handle);
   }
-  const auto age_ms = static_cast<DurationNs>(std::min<uint64_t>(call.max_age_ms, UINT32_MAX));
+  const client::OwnWrites::Read read = own_writes_->plan_here(call);
+  const auto age_ms = static_cast<DurationNs>(std::min<uint64_t>(read.max_age_ms, UINT32_MAX));
   const CallbackScope as_on_a_worker;
-  return node_->run({call.service,
-                     call.payload.view(),
-                     call.consistency == wire::Consistency::stale,
-                     {age_ms * kNsPerMs, call.min_index},
-                     call.deadline,
-                     key_,
-                     session,
-                     is_closed_});
+  std::optional<server::LocalAnswer> answer =
+      node_->run({call.service,
+                  call.payload.view(),
+                  read.consistency == wire::Consistency::stale,
+                  {age_ms * kNsPerMs, read.min_index},
+                  call.deadline,
+                  key_,
+                  session,
+                  is_closed_});
+  if (answer && answer->status == RAFTCS_OK) own_writes_->answered_here(answer->index, read.closes);
+  return answer;
 }
 
 }  // namespace raftcs::capi

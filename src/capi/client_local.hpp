@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string>
 
+#include "client/own_writes.hpp"
 #include "client/runtime.hpp"
 #include "server/reads/local_queries.hpp"
 
@@ -19,10 +20,11 @@ namespace raftcs::capi {
 class LocalReader {
  public:
   static void offer(const std::string& address, const std::shared_ptr<server::LocalQueries>& node);
-  // Null if the client is not local.
+  // Null if the client is not local. Requires: options.own_writes is set.
   static std::unique_ptr<LocalReader> find(const client::SessionOptions& options);
-  LocalReader(std::shared_ptr<server::LocalQueries> node, const CurveKey& key)
-      : node_(std::move(node)), key_(key) {}
+  LocalReader(std::shared_ptr<server::LocalQueries> node, const CurveKey& key,
+              std::shared_ptr<client::OwnWrites> own_writes)
+      : node_(std::move(node)), key_(key), own_writes_(std::move(own_writes)) {}
 
   // Queries run here only once a session is open: that proves the client's key and cluster.
   void connected();
@@ -38,6 +40,7 @@ class LocalReader {
 
   const std::shared_ptr<server::LocalQueries> node_;
   const CurveKey key_;
+  const std::shared_ptr<client::OwnWrites> own_writes_;
   std::atomic<bool> has_session_{false}, is_closed_{false};
   std::atomic<uint64_t> session_{0};  // its number; 0: not known yet
   std::mutex mutex_;                  // orders a lookup of that against the loss of the session

@@ -16,6 +16,7 @@ raftcs_status_t parse_direct_read(const char* service, const raftcs_call_options
   raftcs_call_options_t options;
   if (auto bad = read_options(given, true, known_flags, &options)) return bad;
   if (options.name != nullptr || options.user != nullptr) return RAFTCS_ERR_INVALID_ARGUMENT;
+  if (options.consistency == RAFTCS_OWN_WRITES) return RAFTCS_ERR_INVALID_ARGUMENT;  // no client
   const int64_t timeout_ms = options.timeout_ms != 0 ? options.timeout_ms : default_timeout_ms;
   *out = {.service = service,
           .type = options.type != nullptr ? options.type : "",

@@ -12,6 +12,8 @@ void Core::on_push(Session& s, wire::Push& m) {
     ++s.counters.pushes;
     e.op_id = m.id.value;
     e.life = s.who.life;
+    e.index = m.index.value;
+    s.own_writes().saw(m.index);
     e.data = std::move(m.payload);
   } else {
     out_.retract_event();
@@ -31,6 +33,7 @@ void Core::on_push_reset(Session& s, const wire::PushReset& m) {
   e.index = m.last.value;
   e.data = std::move(data);
   s.pushes.skip_to(m.last.value);
+  s.own_writes().open_gap();
 }
 
 void Core::ack(Session& s, uint32_t life, PushId up_to) {

@@ -13,6 +13,7 @@
 
 #include "client/endpoint_race.hpp"
 #include "client/engine.hpp"
+#include "client/own_writes.hpp"
 #include "client/route.hpp"
 #include "wire/client_messages.hpp"
 
@@ -31,6 +32,7 @@ class QueryCall {
   wire::Consistency consistency = wire::Consistency::linearizable;
   uint64_t max_age_ms = 0;
   Index min_index = {};
+  OwnWrites::Gap closes = 0;
   Mono submitted_at, sent_at;
   Mono retry_at;  // waiting: of the next round over the members; sent: when it is overdue
   DurationNs backoff_ns = 0;

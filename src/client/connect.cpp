@@ -45,9 +45,10 @@ Status Core::resume(Session& s, const Bytes& bytes, Mono now) {
   s.who.id = token.session;
   s.who.proof = token.proof;
   s.who.holder = successor_of(token.holder, random_.next());
-  if (!token.cluster.is_zero()) s.who.cluster = token.cluster;
+  if (!token.cluster.is_zero()) s.meet_cluster(token.cluster);
   if (token.timeout_ms != 0) s.set_timeout(token.timeout_ms);
   s.pushes.begin(token.received_push);
+  s.own_writes().open_gap();  // a token does not say what its holder has seen
   open(s, now);
   return Status::ok();
 }
@@ -124,7 +125,7 @@ void Core::ask(Session& s, Mono now) {
     refuse_server(s, RAFTCS_ERR_WRONG_CLUSTER, "the servers belong to another cluster", now);
     return;
   }
-  s.who.cluster = link.welcome.cluster;
+  s.meet_cluster(link.welcome.cluster);
   s.cluster = link.cluster;
   s.search.met_own_cluster();
   if (s.who.is_created()) s.search.race.answered_by(link.endpoint);

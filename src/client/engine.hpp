@@ -46,6 +46,8 @@
 
 namespace raftcs::client {
 
+class OwnWrites;
+
 struct SessionOptions {
   std::vector<std::string> endpoints;  // tcp://host:port of some or all servers
   Uuid cluster;                        // zero: take the first one met
@@ -67,6 +69,7 @@ struct SessionOptions {
   bool renew_on_new_cluster = false;   // the same after WRONG_CLUSTER, unless `cluster` is set
   bool renew_if_harmless = false;      // after an expiry, unless `use` says that it is relied on
   std::shared_ptr<SessionUse> use;     // null: only the engine needs it
+  std::shared_ptr<OwnWrites> own_writes;  // null: only the engine needs it
   uint32_t unacked_pushes_max = 10'000;  // manual mode: undelivered + unacknowledged
 };
 

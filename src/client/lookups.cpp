@@ -53,9 +53,11 @@ void Queries::add(Session& s, Engine::Call&& call, Mono now) {
   c.tag = call.tag;
   c.deadline = call.deadline;
   c.query.submitted_at = now;
-  c.query.consistency = call.consistency;
-  c.query.max_age_ms = call.max_age_ms;
-  c.query.min_index = call.min_index;
+  const OwnWrites::Read read = s.own_writes().plan(call);
+  c.query.consistency = read.consistency;
+  c.query.max_age_ms = read.max_age_ms;
+  c.query.min_index = read.min_index;
+  c.query.closes = read.closes;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
   c.watch = std::move(call.watch);
@@ -158,7 +160,7 @@ Link* Queries::link_for(Session& s, const PendingCall& c, Link* near, Mono now) 
   if (s.phase == Phase::asking && c.link == 0 && may_go_early(s, c)) return s.link;
   if (!goes_without_session(s, c)) return nullptr;
   Link* const link = any_member(s, c, now);
-  if (link != nullptr) s.who.cluster = link->welcome.cluster;
+  if (link != nullptr) s.meet_cluster(link->welcome.cluster);
   return link;
 }
 
@@ -413,6 +415,8 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   const bool ok = m.status == RAFTCS_OK;
   const bool is_served = ok && here && !c.query.is_outside && s.bound();
   if (ok) s.pause.reset();
+  if (ok && link.welcome.cluster == s.who.cluster)  // a late reply may come from a former cluster
+    s.own_writes().answered(c.service, m.index, c.query.closes);
   std::string why;  // a server says it in the place of the result
   if (!ok) why = m.result.size() <= kReasonBytesMax ? m.result.str() : std::string();
   if (!ok && why.empty()) why = "the query was refused";

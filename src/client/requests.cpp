@@ -19,6 +19,12 @@ bool is_retriable(const wire::RequestError& m) {
          (m.status == RAFTCS_ERR_RESOURCE_LIMIT && m.retry_after_ms != wire::kNeverAgain);
 }
 
+// These errors show that a command has run, or what it has found, but carry no index.
+bool reveals_state(const wire::RequestError& m) {
+  return m.status == RAFTCS_ERR_EVICTED || m.status == RAFTCS_ERR_ALREADY_EXISTS ||
+         m.status == RAFTCS_ERR_MISUSE || m.status == RAFTCS_ERR_PLUGIN_FAILED;
+}
+
 constexpr const char* kAmbiguousText =
     "this command equals one in the resumed session's token, but follows new commands, so it may "
     "be a retry or a new command. It was not sent, and the token's command may have run. If it is "
@@ -144,6 +150,7 @@ void Core::on_response(Session& s, wire::Response& m, Mono now) {
   if (!s.bound()) return;
   s.contact.heard(now);
   if (!m.may_renew) s.rely_on();
+  s.own_writes().saw(m.index);
   const Command* c = s.commands.on_wire(m.id.value);
   if (c == nullptr) {  // abandoned, already answered, or not sent on this binding
     ++s.counters.late_replies;
@@ -188,6 +195,7 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     return;
   }
   Event& e = fail_command(s, c->op_id, c->tag, kNone, id, m.status, m.text);
+  if (reveals_state(m)) s.own_writes().open_gap();
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
   if (m.retry_after_ms == wire::kNeverAgain) s.commands.settle(id);

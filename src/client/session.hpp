@@ -26,6 +26,7 @@
 #include "client/contact.hpp"
 #include "client/identity.hpp"
 #include "client/links.hpp"
+#include "client/own_writes.hpp"
 #include "client/pushes.hpp"
 #include "client/refused_queries.hpp"
 #include "client/search.hpp"
@@ -86,6 +87,7 @@ struct Session {
     commands.set_patience(contact.timeout_ns());
     who.cluster = o.cluster;
     if (options.use == nullptr) options.use = std::make_shared<SessionUse>();
+    if (options.own_writes == nullptr) options.own_writes = std::make_shared<OwnWrites>();
   }
 
   SessionHandle handle;
@@ -96,6 +98,7 @@ struct Session {
   raftcs_status_t lost_status = RAFTCS_OK;
 
   Identity who;
+  Uuid last_cluster;  // it stays while who.cluster is zero again; zero: none was met
   Search search;
   Contact contact;
   Commands commands;
@@ -183,6 +186,11 @@ struct Session {
     if (!commands.has_sent()) contact.sent(now);
   }
   void rely_on() const { options.use->raise_to(SessionUse::Level::relied_on); }
+  OwnWrites& own_writes() const { return *options.own_writes; }
+  void meet_cluster(const Uuid& id) {
+    if (!last_cluster.is_zero() && last_cluster != id) own_writes().forget();
+    who.cluster = last_cluster = id;
+  }
   bool bound() const { return phase == Phase::bound; }
   bool searching() const {
     return phase == Phase::waiting || phase == Phase::linking || phase == Phase::asking;

@@ -81,6 +81,7 @@ enum class CloseReason : uint8_t {
 enum class Consistency : uint8_t {
   linearizable = 0,
   stale = 1,  // what the asked member has applied
+  own_writes = 2,  // never sent: a client replaces it with one of the others
 };
 
 // Where the leader is; id 0: not known, ask again after retry_after_ms.
@@ -285,6 +286,7 @@ struct Push {
   PushId id;
   Bytes payload;
   uint64_t created_ns = 0;  // cluster time
+  Index index = {};         // that the leader had applied when it sent this; 0: not said
   bool operator==(const Push&) const = default;
 };
 // Requests first..last were acknowledged by an earlier holder of the session; they are gone and

@@ -202,6 +202,12 @@ struct Fields<Push> {
     io.payload("payload", m.payload);
     io.u64("created_ns", m.created_ns);
   }
+  static constexpr uint32_t kMore = 1;
+  static bool has_more(const Push& m) { return static_cast<bool>(m.index); }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.id_or_zero("index", m.index);
+  }
 };
 
 template <>

@@ -56,7 +56,9 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_priorities COMMAND raftcs-sim --from 52000000 --seeds 20)
   add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 40)
   add_test(NAME sim_reads COMMAND raftcs-sim --from 54000000 --seeds 100)
-  set_tests_properties(sim_seeds sim_regress sim_replicas sim_engines sim_priorities sim_leases
+  add_test(NAME sim_own_writes COMMAND raftcs-sim --from 56000000 --seeds 20)
+  set_tests_properties(sim_own_writes
+                       sim_seeds sim_regress sim_replicas sim_engines sim_priorities sim_leases
     sim_reads PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST starts the longest test first, so that both cores finish at about the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)

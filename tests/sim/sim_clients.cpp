@@ -57,6 +57,7 @@ void Cluster::open_session(uint32_t c, WorkSession& s) {
               o.endpoints.begin() + static_cast<ptrdiff_t>(rng_.below(p_.nodes)),
               o.endpoints.end());
   s.handle = clients_[c].engine->add(o);
+  s.own_position = 0;
   clients_[c].engine->open(s.handle, time_of(c));
 }
 
@@ -130,10 +131,12 @@ void Cluster::resume_all(uint32_t c, const client::Engine& before) {
                         client::decode_token(s.token)->unanswered.size()))
         resumed_in_part_.insert(s.token_session);
     } else {
+      s.own_position = 0;
       client.engine->open(s.handle, time_of(c));
     }
     for (auto& [op, record] : std::exchange(s.open, {})) {
-      const OpRecord& r = records_[record];
+      OpRecord& r = records_[record];
+      r.own = s.own_position;
       client::Engine::Call call = call_of(s, r);
       s.open[call.op_id] = record;
       client.engine->call(std::move(call), time_of(c));
@@ -265,6 +268,7 @@ void Cluster::submit_more(uint32_t c, WorkSession& s) {
     draw_load(&r);
     r.named = !r.is_query && !r.plugin && r.spare.empty() && names_.chance(0.15);
     r.known = told_;
+    r.own = s.own_position;
     r.known_index = told_index_;
     tables_.redirect(&r);
     client::Engine::Call call = call_of(s, r);
@@ -303,6 +307,7 @@ void Cluster::end_op(uint32_t c, WorkSession& s, const client::Event& e) {
     tables_.replied(r, e);
   } else {
     ledger_replied(&r, e);
+    if (e.status == RAFTCS_OK) s.own_position = std::max(s.own_position, r.position);
   }
   if (e.status != RAFTCS_OK)
     note("client " + std::to_string(c) + " session " + std::to_string(s.who) + " operation " +
@@ -358,6 +363,7 @@ void Cluster::on_event(uint32_t c, const client::Event& e) {
       const uint64_t position = pushed.value_or(0);
       if (position <= s->last_push_position && plugin_ == nullptr) fail("pushes out of order");
       s->last_push_position = position;
+      if (plugin_ == nullptr) s->own_position = std::max(s->own_position, position);
       break;
     }
     case client::EventKind::pushes_gone:  // another holder has had them: said, not skipped

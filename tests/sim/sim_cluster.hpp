@@ -114,6 +114,7 @@ struct Profile {
   bool planted = false;     // for the test of shrinking: see planted_failure()
   bool payloads = false;        // commands, replies, pushes and results of all sizes
   bool stale_queries = false;   // half of the queries
+  bool own_writes = false;      // those must see what their session was told
   bool nearest_reads = false;   // queries go to any member that is near
   bool bounded_reads = false;   // some need not be linearizable, but have bounds
   bool client_islands = false;  // clients reach some of the nodes only, for a while
@@ -169,6 +170,7 @@ constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Prof
 constexpr uint64_t kFirstPrioritySeed = 52'000'000;  // a million seeds with Profile::priorities
 constexpr uint64_t kFirstLeaseSeed = 53'000'000;    // a million seeds with Profile::leases
 constexpr uint64_t kFirstReadSeed = 54'000'000;     // a million seeds with Profile::direct_reads
+constexpr uint64_t kFirstOwnWritesSeed = 56'000'000;  // a million seeds with Profile::own_writes
 constexpr uint64_t kFirstMixedSeed = 1'000'000'000;  // ordinary seeds with all of these features
 Profile profile_of(uint64_t seed);
 

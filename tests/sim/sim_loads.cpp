@@ -52,6 +52,7 @@ void Cluster::check_query(const OpRecord& r, Index index) {
   if (r.max_age_ms > 0) hit("a query was answered within an age");
   if (r.max_age_ms > 0 && r.position < r.known) hit("a query saw what was before, within an age");
   if (!r.stale) return;
+  if (p_.own_writes && r.position < r.own) fail("a query misses what its own session was told");
   hit("a stale query was answered");
   if (r.position < r.known) hit("a stale query saw what was before");
 }

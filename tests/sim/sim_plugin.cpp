@@ -44,7 +44,8 @@ client::Engine::Call Cluster::call_of(const WorkSession& s, const OpRecord& r) {
   if (r.named)
     call.service = wire::join_name(
         call.service, 0, std::to_string(r.op.who) + "/" + std::to_string(r.op.what));
-  if (r.stale) call.consistency = wire::Consistency::stale;
+  if (r.stale)
+    call.consistency = p_.own_writes ? wire::Consistency::own_writes : wire::Consistency::stale;
   call.max_age_ms = r.max_age_ms;
   call.min_index = r.min_index;
   return call;

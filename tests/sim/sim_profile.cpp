@@ -100,6 +100,7 @@ constexpr Field kFields[] = {
     {"planted", &Profile::planted},
     {"payloads", &Profile::payloads},
     {"stale_queries", &Profile::stale_queries},
+    {"own_writes", &Profile::own_writes},
     {"nearest_reads", &Profile::nearest_reads},
     {"bounded_reads", &Profile::bounded_reads},
     {"client_islands", &Profile::client_islands},
@@ -597,6 +598,8 @@ Profile profile_of(uint64_t seed) {
     return p;
   }
   if (seed >= kFirstPrioritySeed && seed < kFirstPrioritySeed + kRange) draw_priorities(&p);
+  if (seed >= kFirstOwnWritesSeed && seed < kFirstOwnWritesSeed + kRange)
+    p.own_writes = p.stale_queries = p.nearest_reads = true;
   if (seed >= kFirstMixedSeed) mix_features(&p);
   return p;
 }

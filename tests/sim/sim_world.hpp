@@ -50,6 +50,7 @@ struct OpRecord {
   int32_t outcome = RAFTCS_OUTCOME_UNKNOWN;
   uint64_t position = 0;  // command: told position; query: told count
   uint64_t known = 0;     // the highest position that anybody was told before it began
+  uint64_t own = 0;       // the same for its own session, in replies and pushes
   bool plugin = false;    // for the plugin under test, with these bytes
   Bytes payload;
   std::string spare;  // for the service of this name (sim_services.cpp)
@@ -71,6 +72,7 @@ struct WorkSession {
   std::map<uint64_t, size_t> open;  // op id -> record
   uint64_t pushes = 0;
   uint64_t last_push_position = 0;
+  uint64_t own_position = 0;  // the highest of its replies and pushes
   Uuid id;  // of the cluster's session it has, or had last
   bool lost = false;
   bool closing = false;

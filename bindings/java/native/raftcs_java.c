@@ -336,7 +336,7 @@ NATIVE(jint, info, jlong client, jlongArray out) {
 // The operation's number, above 0, or a status.
 // `name`, `same` and `declaration` may be null.
 NATIVE(jlong, start, jlong client, jboolean isQuery, jbyteArray service, jbyteArray name,
-       jbyteArray same, jlong tag, jbyteArray payload, jlong timeoutMs, jboolean isStale,
+       jbyteArray same, jlong tag, jbyteArray payload, jlong timeoutMs, jint consistency,
        jlong maxAgeMs, jlong minIndex, jbyteArray declaration) {
   bytes_t place = open_bytes(env, service);
   bytes_t word = open_bytes(env, name);
@@ -347,7 +347,7 @@ NATIVE(jlong, start, jlong client, jboolean isQuery, jbyteArray service, jbyteAr
       .struct_size = sizeof options,
       .flags = declaration != NULL && !isQuery ? RAFTCS_CALL_BLOCKING : 0,
       .timeout_ms = timeoutMs,
-      .consistency = isStale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .consistency = consistency,
       .name = text_of(&word),
       .same = content.data,
       .same_len = (size_t)content.length,
@@ -427,14 +427,14 @@ static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray r
 
 // Runs a query on this thread and stores its event as take() does. False if it must be sent.
 NATIVE(jboolean, queryHere, jlong client, jbyteArray service, jbyteArray payload, jlong timeoutMs,
-       jboolean isStale, jlong maxAgeMs, jlong minIndex, jbyteArray declaration, jlongArray rows,
+       jint consistency, jlong maxAgeMs, jlong minIndex, jbyteArray declaration, jlongArray rows,
        jobjectArray bytes) {
   const bytes_t method = open_bytes(env, declaration);
   const raftcs_call_options_t options = {
       .struct_size = sizeof options,
       .flags = RAFTCS_CALL_ON_CALLER,
       .timeout_ms = timeoutMs,
-      .consistency = isStale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .consistency = consistency,
       .max_age_ms = maxAgeMs,
       .min_index = (uint64_t)minIndex,
       .declaration = text_of(&method),

@@ -2,7 +2,7 @@
 
 // Returns the watch's number, or a status. `declaration` may be null.
 NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong timeout_ms,
-       jboolean is_stale, jlong max_age_ms, jlong min_index, jbyteArray declaration,
+       jint consistency, jlong max_age_ms, jlong min_index, jbyteArray declaration,
        jboolean repeats) {
   const bytes_t name = open_bytes(env, service), query = open_bytes(env, payload);
   const bytes_t method = open_bytes(env, declaration);
@@ -10,7 +10,7 @@ NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong
       .struct_size = sizeof options,
       .flags = repeats ? RAFTCS_CALL_REPEAT : 0,
       .timeout_ms = timeout_ms,
-      .consistency = is_stale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .consistency = consistency,
       .max_age_ms = max_age_ms,
       .min_index = (uint64_t)min_index,
       .declaration = text_of(&method),

@@ -7,8 +7,8 @@
 #include "library.h"
 #include "values.h"
 
-// start(handle, isQuery, service, tag, payload, timeoutMs, stale, name, same, maxAgeMs, minIndex,
-// declaration): the operation's number, above 0, or a status.
+// start(handle, isQuery, service, tag, payload, timeoutMs, consistency, name, same, maxAgeMs,
+// minIndex, declaration): the operation's number, above 0, or a status.
 static napi_value start(napi_env env, napi_value* in) {
   client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];
@@ -21,7 +21,7 @@ static napi_value start(napi_env env, napi_value* in) {
   raftcs_call_options_t options = {
       .struct_size = sizeof options,
       .timeout_ms = (int64_t)double_of(env, in[5]),
-      .consistency = double_of(env, in[6]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .consistency = (int32_t)double_of(env, in[6]),
       .max_age_ms = (int64_t)double_of(env, in[9]),
       .min_index = (uint64_t)double_of(env, in[10]),
       .declaration = declaration_of(env, in[11]),

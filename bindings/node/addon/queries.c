@@ -5,12 +5,12 @@
 #include "table_method.h"
 #include "values.h"
 
-// From timeoutMs, stale, maxAgeMs, minIndex and declaration.
+// From timeoutMs, consistency, maxAgeMs, minIndex and declaration.
 static raftcs_call_options_t query_options_of(napi_env env, napi_value* in) {
   return (raftcs_call_options_t){
       .struct_size = sizeof(raftcs_call_options_t),
       .timeout_ms = (int64_t)double_of(env, in[0]),
-      .consistency = uint_of(env, in[1]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .consistency = (int32_t)uint_of(env, in[1]),
       .max_age_ms = (int64_t)double_of(env, in[2]),
       .min_index = (uint64_t)double_of(env, in[3]),
       .declaration = declaration_of(env, in[4]),
@@ -35,7 +35,7 @@ static napi_value take_reply(napi_env env, raftcs_event_t* event, bool needs_ind
   return made;
 }
 
-// queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex,
+// queryWait(client, run, codeId, service, payload, timeoutMs, consistency, maxAgeMs, minIndex,
 // declaration, needsIndex): as take_reply(). A query that is not accepted gives a status.
 static napi_value query_wait(napi_env env, napi_value* in) {
   const client_t* self = external_of(env, in[0]);
@@ -53,8 +53,8 @@ static napi_value query_wait(napi_env env, napi_value* in) {
   return take_reply(env, event, uint_of(env, in[10]) != 0);
 }
 
-// watch(client, service, payload, timeoutMs, stale, maxAgeMs, minIndex, declaration, repeat): the
-// watch's number, above 0, or a status.
+// watch(client, service, payload, timeoutMs, consistency, maxAgeMs, minIndex, declaration, repeat):
+// the watch's number, above 0, or a status.
 static napi_value watch_create(napi_env env, napi_value* in) {
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];

@@ -22,7 +22,7 @@ from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional
                     Tuple, TypeVar, Union)
 
 from . import _ffi, errors
-from ._declared import Declared
+from ._declared import CONSISTENCIES, Declared
 from ._direct import word
 from ._events import Event, Life, Queue, Reply, ServerRequest, milliseconds, sweep
 from ._inheritance import Inheritance
@@ -100,13 +100,23 @@ def document_of(event: Event) -> Any:
     return json.loads(reply_of(event).data or b"null")
 
 
+def own_writes_consistency() -> int:
+    if not _HAS_OWN_WRITES:
+        raise errors.make(_ffi.ERR_VERSION_MISMATCH,
+                          "own_writes needs libraftcs 0.11 or later; upgrade it",
+                          _ffi.OUTCOME_NOT_APPLIED)
+    return _ffi.OWN_WRITES
+
+
 def call_options(timeout: Optional[float], stale: bool = False, name: Optional[str] = None,
                  same: Optional[bytes] = None, max_age: Optional[float] = None,
-                 min_index: int = 0, declared: Optional[Declared] = None) -> _ffi.CallOptions:
+                 min_index: int = 0, declared: Optional[Declared] = None,
+                 own_writes: bool = False) -> _ffi.CallOptions:
     """Not to be changed: those without a timeout are shared."""
+    consistency = own_writes_consistency() if own_writes else 1 if stale else 0
     if timeout is None and name is None and max_age is None and min_index == 0:
-        return (declared.options if declared else _SETTING)[bool(stale)]
-    options = _options(timeout, stale)
+        return (declared.options if declared else DEFAULT_OPTIONS)[consistency]
+    options = _options(timeout, consistency)
     if declared:
         options.declaration, options.flags = declared.text, declared.flags
     if not 0 <= min_index < 1 << 64:  # ctypes would cut it silently
@@ -123,15 +133,16 @@ def call_options(timeout: Optional[float], stale: bool = False, name: Optional[s
     return options
 
 
-def _options(timeout: Optional[float], stale: bool) -> _ffi.CallOptions:
+def _options(timeout: Optional[float], consistency: int) -> _ffi.CallOptions:
     options = _ffi.CallOptions()
     options.struct_size = sizeof(options)
     options.timeout_ms = milliseconds(timeout)
-    options.consistency = _ffi.STALE if stale else _ffi.LINEARIZABLE
+    options.consistency = consistency
     return options
 
 
-_SETTING = (_options(None, False), _options(None, True))
+DEFAULT_OPTIONS = tuple(_options(None, each) for each in CONSISTENCIES)
+_HAS_OWN_WRITES = api.raftcs_version() >> 16 >= 11
 
 
 def refusal(status: int, key: Optional[bytes]) -> errors.RaftcsError:

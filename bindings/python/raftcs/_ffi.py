@@ -95,6 +95,7 @@ CLIENT_CONNECTED = 4
 # enum raftcs_consistency
 LINEARIZABLE = 0
 STALE = 1
+OWN_WRITES = 2
 
 # enum raftcs_join_flags
 JOIN_LEARNER = 1

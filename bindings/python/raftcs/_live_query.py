@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ._typed_client import Stub, Target
 
 R = TypeVar("R", covariant=True)
-READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
+READ_OPTIONS = ("timeout", "stale", "max_age", "min_index", "own_writes")
 _OPTIONS = (*READ_OPTIONS, "repeat")
 _AGAIN: Any = object()
 

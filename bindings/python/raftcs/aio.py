@@ -176,12 +176,13 @@ class AsyncClient(BaseClient, AsyncServices):
 
     async def query(self, service: str, query: Bytes, *, timeout: Optional[float] = None,
                     stale: bool = False, max_age: Optional[float] = None,
-                    min_index: int = 0, _declared: Optional[Declared] = None) -> Reply:
-        """Asks without changing anything; linearizable unless `stale` or with bounds, for which see
-        Client.query."""
+                    min_index: int = 0, own_writes: bool = False,
+                    _declared: Optional[Declared] = None) -> Reply:
+        """Asks without changing anything; linearizable unless `stale`, `own_writes` or with bounds,
+        for which see Client.query."""
         return reply_of(await self._call(
             _direct.query, service, query,
-            call_options(timeout, stale, None, None, max_age, min_index, _declared)))
+            call_options(timeout, stale, None, None, max_age, min_index, _declared, own_writes)))
 
     async def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
                     endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:

@@ -18,8 +18,9 @@ from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optiona
                     TypeVar, Union)
 
 from . import _direct, _ffi, errors
-from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
-                    admin_words, document_of, json_text, name_of, payload_of, refusal, reply_of)
+from ._base import (DEFAULT_OPTIONS, OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source,
+                    admin_words, call_options, document_of, json_text, name_of,
+                    own_writes_consistency, payload_of, refusal, reply_of)
 from ._declared import Declared
 from ._embedded import on_caller, query_on_caller
 from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_event, deadline,
@@ -29,7 +30,7 @@ from ._typed_client import BlockingServices
 from ._watch_source import BlockingSource
 
 STATES_KEPT = 256
-_ON_CALLER = [on_caller(call_options(None, stale)) for stale in (False, True)]
+_ON_CALLER = [on_caller(options) for options in DEFAULT_OPTIONS]
 Found = TypeVar("Found")
 
 
@@ -177,17 +178,19 @@ class Client(BaseClient, BlockingServices):
 
     def query(self, service: str, query: Bytes, *, timeout: Optional[float] = None,
               stale: bool = False, max_age: Optional[float] = None, min_index: int = 0,
-              _declared: Optional[Declared] = None) -> Reply:
+              own_writes: bool = False, _declared: Optional[Declared] = None) -> Reply:
         """Asks without changing anything; linearizable unless `stale`, or with bounds: no older than
         `max_age` seconds, and with all up to `min_index`, the index of a reply. Any server where
-        they hold answers."""
+        they hold answers. `own_writes` is stale, but with all that this client's replies and pushes
+        have shown."""
         left = timeout
         if self._embedded_timeout is not None:
             if timeout is None and max_age is None and min_index == 0:
-                here = (_declared.on_caller if _declared else _ON_CALLER)[1 if stale else 0]
+                here = (_declared.on_caller if _declared else _ON_CALLER)[
+                    own_writes_consistency() if own_writes else 1 if stale else 0]
             else:
-                here = on_caller(
-                    call_options(timeout, stale, None, None, max_age, min_index, _declared))
+                here = on_caller(call_options(timeout, stale, None, None, max_age, min_index,
+                                              _declared, own_writes))
             began = time.monotonic()
             reply = query_on_caller(self._handle(), service, query, here)
             if reply is not None:
@@ -197,7 +200,7 @@ class Client(BaseClient, BlockingServices):
             # It may have waited for a read index, and that counts towards the timeout.
             left = self._embedded_timeout if timeout is None else timeout
             left -= time.monotonic() - began
-        options = call_options(left, stale, None, None, max_age, min_index, _declared)
+        options = call_options(left, stale, None, None, max_age, min_index, _declared, own_writes)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
         answer = _Answer()

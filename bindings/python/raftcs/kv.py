@@ -65,9 +65,11 @@ class Kv:
                                             name=name))
 
     def _ask(self, call: Call, timeout: Optional[float], stale: bool = False,
-             max_age: Optional[float] = None, min_index: int = 0) -> Any:
+             max_age: Optional[float] = None, min_index: int = 0,
+             own_writes: bool = False) -> Any:
         return call.read(self.client.query(self.service, call.payload, timeout=timeout, stale=stale,
-                                           max_age=max_age, min_index=min_index))
+                                           max_age=max_age, min_index=min_index,
+                                           own_writes=own_writes))
 
     def put(self, key: Text, value: Text, timeout: Optional[float] = None, *, bound: bool = False,
             ttl: Optional[float] = None, name: Optional[str] = None) -> int:
@@ -128,53 +130,58 @@ class Kv:
 
     def get(self, key: Text, timeout: Optional[float] = None,
             stale: bool = False, *,
-            max_age: Optional[float] = None, min_index: int = 0) -> Optional[bytes]:
+            max_age: Optional[float] = None, min_index: int = 0,
+            own_writes: bool = False) -> Optional[bytes]:
         """The value; None: there is no such key."""
-        found: Optional[bytes] = self._ask(get(key), timeout, stale, max_age, min_index)
+        found: Optional[bytes] = self._ask(get(key), timeout, stale, max_age, min_index, own_writes)
         return found
 
     def get_entry(self, key: Text, timeout: Optional[float] = None,
                   stale: bool = False, *,
-                  max_age: Optional[float] = None, min_index: int = 0) -> Optional[Tuple[bytes, int]]:
+                  max_age: Optional[float] = None, min_index: int = 0,
+                  own_writes: bool = False) -> Optional[Tuple[bytes, int]]:
         """The value and its version."""
         found: Optional[Tuple[bytes, int]] = self._ask(
-            get_entry(key), timeout, stale, max_age, min_index)
+            get_entry(key), timeout, stale, max_age, min_index, own_writes)
         return found
 
     def range(self, first: Text, end: Optional[Text], limit: int = 1000,
               timeout: Optional[float] = None, stale: bool = False, *,
-              max_age: Optional[float] = None, min_index: int = 0) -> Range:
+              max_age: Optional[float] = None, min_index: int = 0,
+              own_writes: bool = False) -> Range:
         """Keys from `first` to before `end` (None: to the last), at most `limit`. More than 10,000
         take several queries, one after the other."""
         pages = Pages(limit)
         while not pages.complete:
             first = pages.add(self._ask(range_of(first, end, pages.wanted), timeout, stale,
-                                        max_age, min_index))
+                                        max_age, min_index, own_writes))
         return pages.found
 
     def scan(self, first: Text = b"", end: Optional[Text] = None, prefix: bool = False,
              timeout: Optional[float] = None, stale: bool = False, *,
-             max_age: Optional[float] = None, min_index: int = 0) -> Iterator[Tuple[bytes, bytes]]:
+             max_age: Optional[float] = None, min_index: int = 0,
+             own_writes: bool = False) -> Iterator[Tuple[bytes, bytes]]:
         """All keys from `first` to before `end` (None: to the last) with their values, however
         many; with `prefix` all that begin with `first`. It asks for more as they are read, so they
         are not all of one moment."""
         start: Optional[Text] = first
         last = end_of(first, True) if prefix else end
         while start is not None:
-            page, more = self._ask(page_of(start, last), timeout, stale, max_age, min_index)
+            page, more = self._ask(
+                page_of(start, last), timeout, stale, max_age, min_index, own_writes)
             yield from ((entry.key, entry.value) for entry in page)
             start = _next(page, more)
 
     def holder(self, lock: Text, timeout: Optional[float] = None,
-               stale: bool = False) -> Optional[Holder]:
+               stale: bool = False, *, own_writes: bool = False) -> Optional[Holder]:
         """Who has a lock; None: nobody."""
-        found: Optional[Holder] = self._ask(holder(lock), timeout, stale)
+        found: Optional[Holder] = self._ask(holder(lock), timeout, stale, own_writes=own_writes)
         return found
 
     def leader(self, election: Text, timeout: Optional[float] = None,
-               stale: bool = False) -> Optional[Holder]:
+               stale: bool = False, *, own_writes: bool = False) -> Optional[Holder]:
         """Who leads an election; None: nobody."""
-        found: Optional[Holder] = self._ask(leader(election), timeout, stale)
+        found: Optional[Holder] = self._ask(leader(election), timeout, stale, own_writes=own_writes)
         return found
 
 
@@ -190,10 +197,11 @@ class AsyncKv:
                                                   name=name))
 
     async def _ask(self, call: Call, timeout: Optional[float], stale: bool = False,
-                   max_age: Optional[float] = None, min_index: int = 0) -> Any:
+                   max_age: Optional[float] = None, min_index: int = 0,
+                   own_writes: bool = False) -> Any:
         return call.read(await self.client.query(self.service, call.payload, timeout=timeout,
                                                  stale=stale, max_age=max_age,
-                                                 min_index=min_index))
+                                                 min_index=min_index, own_writes=own_writes))
 
     async def put(self, key: Text, value: Text, timeout: Optional[float] = None, *,
                   bound: bool = False, ttl: Optional[float] = None,
@@ -253,50 +261,58 @@ class AsyncKv:
 
     async def get(self, key: Text, timeout: Optional[float] = None,
                   stale: bool = False, *,
-                  max_age: Optional[float] = None, min_index: int = 0) -> Optional[bytes]:
+                  max_age: Optional[float] = None, min_index: int = 0,
+                  own_writes: bool = False) -> Optional[bytes]:
         """The value; None: there is no such key."""
-        found: Optional[bytes] = await self._ask(get(key), timeout, stale, max_age, min_index)
+        found: Optional[bytes] = await self._ask(
+            get(key), timeout, stale, max_age, min_index, own_writes)
         return found
 
     async def get_entry(self, key: Text, timeout: Optional[float] = None,
                         stale: bool = False, *,
-                        max_age: Optional[float] = None, min_index: int = 0) -> Optional[Tuple[bytes, int]]:
+                        max_age: Optional[float] = None, min_index: int = 0,
+                        own_writes: bool = False) -> Optional[Tuple[bytes, int]]:
         """The value and its version."""
         found: Optional[Tuple[bytes, int]] = await self._ask(
-            get_entry(key), timeout, stale, max_age, min_index)
+            get_entry(key), timeout, stale, max_age, min_index, own_writes)
         return found
 
     async def range(self, first: Text, end: Optional[Text], limit: int = 1000,
                     timeout: Optional[float] = None, stale: bool = False, *,
-                    max_age: Optional[float] = None, min_index: int = 0) -> Range:
+                    max_age: Optional[float] = None, min_index: int = 0,
+                    own_writes: bool = False) -> Range:
         """Keys from `first` to before `end` (None: to the last), at most `limit`."""
         pages = Pages(limit)
         while not pages.complete:
             first = pages.add(await self._ask(range_of(first, end, pages.wanted), timeout, stale,
-                                              max_age, min_index))
+                                              max_age, min_index, own_writes))
         return pages.found
 
     async def scan(self, first: Text = b"", end: Optional[Text] = None, prefix: bool = False,
                    timeout: Optional[float] = None,
                    stale: bool = False, *,
-                   max_age: Optional[float] = None, min_index: int = 0) -> AsyncIterator[Tuple[bytes, bytes]]:
+                   max_age: Optional[float] = None, min_index: int = 0,
+                   own_writes: bool = False) -> AsyncIterator[Tuple[bytes, bytes]]:
         """All keys of a range with their values, however many; see Kv.scan."""
         start: Optional[Text] = first
         last = end_of(first, True) if prefix else end
         while start is not None:
-            page, more = await self._ask(page_of(start, last), timeout, stale, max_age, min_index)
+            page, more = await self._ask(
+                page_of(start, last), timeout, stale, max_age, min_index, own_writes)
             for entry in page:
                 yield entry.key, entry.value
             start = _next(page, more)
 
     async def holder(self, lock: Text, timeout: Optional[float] = None,
-                     stale: bool = False) -> Optional[Holder]:
+                     stale: bool = False, *, own_writes: bool = False) -> Optional[Holder]:
         """Who has a lock; None: nobody."""
-        found: Optional[Holder] = await self._ask(holder(lock), timeout, stale)
+        found: Optional[Holder] = await self._ask(
+            holder(lock), timeout, stale, own_writes=own_writes)
         return found
 
     async def leader(self, election: Text, timeout: Optional[float] = None,
-                     stale: bool = False) -> Optional[Holder]:
+                     stale: bool = False, *, own_writes: bool = False) -> Optional[Holder]:
         """Who leads an election; None: nobody."""
-        found: Optional[Holder] = await self._ask(leader(election), timeout, stale)
+        found: Optional[Holder] = await self._ask(
+            leader(election), timeout, stale, own_writes=own_writes)
         return found

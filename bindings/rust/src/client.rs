@@ -83,7 +83,7 @@ impl Options {
         Ok(Client {
             owner,
             timeout_ms: 0,
-            is_stale: false,
+            consistency: sys::LINEARIZABLE,
             is_blocking: false,
             max_age_ms: 0,
             min_index: 0,
@@ -142,7 +142,7 @@ pub(crate) fn explained(status: i32, failure: *mut c_void) -> Result<()> {
 pub struct Client {
     owner: Arc<Owner>,
     timeout_ms: i64,
-    is_stale: bool,
+    consistency: i32, // of queries
     is_blocking: bool,
     pub(crate) watch_flags: u32,
     max_age_ms: i64,       // of queries; 0: any
@@ -214,7 +214,13 @@ impl Client {
 
     /// Returns the same session with stale reads: any server answers from its local state.
     pub fn stale(&self) -> Client {
-        Client { is_stale: true, ..self.clone() }
+        Client { consistency: sys::STALE, ..self.clone() }
+    }
+
+    /// Returns the same session with stale reads that include all that its replies and pushes have
+    /// shown.
+    pub fn own_writes(&self) -> Client {
+        Client { consistency: sys::OWN_WRITES, ..self.clone() }
     }
 
     /// The same session, for callers that [`wait`](Call::wait) for each query. With the client of
@@ -245,7 +251,7 @@ impl Client {
 
     /// Returns the same session with linearizable queries.
     pub(crate) fn fresh(&self) -> Client {
-        Client { is_stale: false, max_age_ms: 0, min_index: 0, ..self.clone() }
+        Client { consistency: sys::LINEARIZABLE, max_age_ms: 0, min_index: 0, ..self.clone() }
     }
 
     /// Opens a separate session with the same timeout.
@@ -302,6 +308,10 @@ impl Client {
         service: &str,
         declaration: Option<&'static std::ffi::CStr>,
     ) -> Result<Operation> {
+        if self.consistency == sys::OWN_WRITES && unsafe { sys::raftcs_version() } >> 16 < 11 {
+            let text = "own_writes needs libraftcs 0.11 or later; upgrade it";
+            return Err(Error::refusal(sys::ERR_VERSION_MISMATCH, text));
+        }
         let service = c_text(service)?;
         let name = self.name.as_deref().filter(|_| !is_query).map(c_text).transpose()?;
         Ok(Operation {
@@ -311,7 +321,7 @@ impl Client {
             name,
             same: self.same.clone(),
             timeout_ms: self.timeout_ms,
-            consistency: if self.is_stale && is_query { sys::STALE } else { sys::LINEARIZABLE },
+            consistency: if is_query { self.consistency } else { sys::LINEARIZABLE },
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
             declaration,

@@ -73,6 +73,7 @@ pub const CLIENT_CONNECTING_EXISTING: i32 = 3;
 pub const CLIENT_CONNECTED: i32 = 4;
 pub const LINEARIZABLE: i32 = 0;
 pub const STALE: i32 = 1;
+pub const OWN_WRITES: i32 = 2;
 pub const JOIN_LEARNER: i32 = 1;
 pub const REPLAY_BEGIN: i32 = 1;
 pub const REPLAY_COMMAND: i32 = 2;

@@ -60,8 +60,10 @@ void Pushes::deliver(rsm::Push& push) {
   s.pushes.unacked_sizes.push_back(static_cast<uint32_t>(push.payload.size()));
   s.pushes.unacked_bytes += push.payload.size();
   ++node_.counters.pushes;
+  // A push exists only once an applied entry holds it, also that of a decoupled service. So this
+  // index includes its cause.
   clients_.send(*conn, wire::Push{s.channel, push.id, std::move(push.payload),
-                                  static_cast<uint64_t>(push.created.ns)});
+                                  static_cast<uint64_t>(push.created.ns), node_.applied});
 }
 
 // The push got its number while the session's key was not known. Skipping it acknowledges all

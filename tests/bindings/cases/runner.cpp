@@ -438,6 +438,11 @@ class Runner {
          const auto entry = kv_->get(value_of(w[0]));
          return entry ? word(entry->value) : "-";
        }},
+      {"getown",
+       [this](const Words& w) {
+         const auto entry = Kv(*client_, "kv", {.own_writes = true}).get(value_of(w[0]));
+         return entry ? word(entry->value) : "-";
+       }},
       {"getwithin",
        [this](const Words& w) {
          raftcs::CallOptions bounds;

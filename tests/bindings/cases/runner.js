@@ -214,6 +214,7 @@ const verbs = {
   get: async (key) => word(await kv.get(valueOf(key))),
   getwithin: async (key, ms, index) =>
     word(await kv.get(valueOf(key), { maxAge: Number(ms), minIndex: Number(index) })),
+  getown: async (key) => word(await kv.get(valueOf(key), { ownWrites: true })),
   del: async (key) => yes(await kv.delete(valueOf(key))),
   cas: async (key, expected, value) =>
     yes(await kv.cas(valueOf(key), valueOf(expected), valueOf(value))),

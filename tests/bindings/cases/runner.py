@@ -18,6 +18,7 @@
                             remaining ones after each reply
     put, get, del, cas, incr, append, range, watch, unwatch, watchprefix, unwatchprefix
     getwithin KEY MS INDEX  a get with bounded staleness and a minimum index; 0 means no bound
+    getown KEY              a get with the consistency OWN_WRITES
     putversion              a put that returns the key's version
     version                 the service's latest version
     watchfrom KEY VERSION, watchprefixfrom PREFIX VERSION
@@ -259,6 +260,9 @@ class Runner:
     def getwithin(self, key, ms, index):
         return word(self.kv.get(value_of(key), max_age=int(ms) / 1000 or None,
                                 min_index=int(index)))
+
+    def getown(self, key):
+        return word(self.kv.get(value_of(key), own_writes=True))
 
     def cas(self, key, expected, value):
         return "yes" if self.kv.cas(value_of(key), value_of(expected), value_of(value)) else "no"

@@ -20,6 +20,15 @@ class OldLibrary(unittest.TestCase):
         self.assertRegex(done.stderr, r"has version 0\.9\W.* needs 0\.10 or a later minor")
         self.assertNotIn("ok", done.stdout.split())
 
+    def test_own_writes_are_refused_with_0_10(self) -> None:
+        standin = os.environ["RAFTCS_CASES_STANDIN"]
+        environment = {**os.environ, "RAFTCS_LIBRARY": standin, "RAFTCS_STANDIN_IS_0_10": "1",
+                       "LD_LIBRARY_PATH": os.path.dirname(standin),
+                       "RAFTCS_ENDPOINTS": "tcp://127.0.0.1:1"}
+        done = subprocess.run(RUNNER, input="open\ngetown key\n", env=environment,
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.stdout, "ok\nerror VERSION_MISMATCH not_applied\n", done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1])

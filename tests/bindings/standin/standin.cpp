@@ -141,6 +141,7 @@ constexpr Row kRows[] = {
     {RAFTCS_ERR_BAD_HANDLE, "BAD_HANDLE", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_UNKNOWN_OPTION, "UNKNOWN_OPTION", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_BAD_STATE, "BAD_STATE", RAFTCS_OUTCOME_NOT_APPLIED, false},
+    {RAFTCS_ERR_VERSION_MISMATCH, "VERSION_MISMATCH", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_TOO_LARGE, "TOO_LARGE", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_NOT_FOUND, "NOT_FOUND", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_INTERNAL, "INTERNAL", RAFTCS_OUTCOME_UNKNOWN, false},
@@ -275,7 +276,10 @@ std::string text_for(const std::string& service, const void* data, size_t len) {
 
 extern "C" {
 
-uint32_t raftcs_version(void) { return RAFTCS_VERSION_MAJOR << 24 | RAFTCS_VERSION_MINOR << 16; }
+uint32_t raftcs_version(void) {
+  const uint32_t minor = std::getenv("RAFTCS_STANDIN_IS_0_10") ? 10 : RAFTCS_VERSION_MINOR;
+  return RAFTCS_VERSION_MAJOR << 24 | minor << 16;
+}
 const char* raftcs_version_string(void) { return "stand-in"; }
 const char* raftcs_version_commit(void) { return ""; }
 int32_t raftcs_has(const char* feature) { return std::strcmp(feature, "client") == 0; }
@@ -362,6 +366,10 @@ raftcs_status_t raftcs_event_info(const raftcs_event_t* event, raftcs_event_info
   return RAFTCS_OK;
 }
 int32_t raftcs_event_kind(const raftcs_event_t* event) { return event->info.kind; }
+raftcs_status_t raftcs_event_status(const raftcs_event_t* event) { return event->info.status; }
+int32_t raftcs_event_outcome(const raftcs_event_t* event) { return event->info.outcome; }
+int32_t raftcs_event_app_code(const raftcs_event_t* event) { return event->info.app_code; }
+const char* raftcs_event_text(const raftcs_event_t* event) { return event->text.c_str(); }
 raftcs_status_t raftcs_event_data(const raftcs_event_t* event, const void** data, size_t* len) {
   *data = event->data.data();
   *len = event->data.size();
@@ -417,6 +425,8 @@ raftcs_status_t raftcs_client_query(raftcs_client_t* client, const char* service
                                     const raftcs_call_options_t* options, uint64_t* out_op) {
   std::string text = text_for(service, query, len);
   if (text == "consistency") text = "echo " + std::to_string(options->consistency);
+  else if (options != nullptr && options->consistency == RAFTCS_OWN_WRITES)
+    text = "future";  // shows that a call of kv has passed it on
   return start(client, RAFTCS_EVENT_QUERY_REPLY, tag, text, out_op);
 }
 raftcs_status_t raftcs_client_query_attended(raftcs_client_t* client, const char* service,

@@ -46,6 +46,35 @@ class Reader:
         self.thread.join(suite.WAIT_S)
 
 
+def check_own_writes(test, key):
+    """A client reads from a member that lacks the change of a push."""
+    node = test.followers()[0]
+    writer = kv.Kv(test.connected())
+    store = kv.Kv(test.connected(reads_from=test.cluster.addresses[node]))
+    pushes = store.client.server_requests(suite.WAIT_S)
+    store.put(key, 'old')
+    store.watch(key)
+    next(pushes)
+    test.assertEqual(store.get(key, own_writes=True), b'old')
+    test.network.cut_peers(node)
+    test.assertEqual(store.get(key, own_writes=True), b'old')
+    writer.put(key, 'new')
+    next(pushes)
+    test.assertEqual(store.get(key, stale=True), b'old')
+    test.assertRaises(errors.TimedOut, store.get, key, 0.3, own_writes=True)
+    test.network.heal()
+    test.assertEqual(store.get(key, own_writes=True), b'new')
+
+
+class DecoupledReads(suite.Suite):
+    settings = (*suite.FAST, 'plugins.isolated=kv.so')
+
+    def test_own_writes_include_a_push_in_each_reply_mode(self):
+        for mode in 'logged', 'early':
+            self.administrator.admin('service_set', {'name': 'kv', 'replies': mode})
+            check_own_writes(self, mode)
+
+
 class Reads(suite.Suite):
     def ask(self, raw, key, *bounds):
         """A query outside of a session: status, bytes and index."""
@@ -79,6 +108,9 @@ class Reads(suite.Suite):
         self.assertEqual(self.ask(raw, 'cut', 3600 * 1000, 0, None)[0], OK_STATUS)
         self.assertNotEqual(self.ask(raw, 'cut', 1, 0, None)[0], OK_STATUS)
         self.assertNotEqual(self.ask(raw, 'cut', 0, version + 1, None)[0], OK_STATUS)
+
+    def test_own_writes_include_a_push(self):
+        check_own_writes(self, 'own')
 
     def test_queries_go_to_the_nearest_member_and_elsewhere_when_it_does_not_answer(self):
         near, *others = self.followers()

@@ -186,6 +186,8 @@ TEST_F(DirectRead, RefusesWhatItCannotRead) {
   EXPECT_EQ(status_of([&] { node().read<Serial>("serial", count_of); }), RAFTCS_ERR_UNSUPPORTED);
   EXPECT_EQ(status_of([&] { node().read<Serial>("tally", count_of); }),
             RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_EQ(status_of([&] { node().read<Tally>("tally", count_of, {.own_writes = true}); }),
+            RAFTCS_ERR_INVALID_ARGUMENT);
   EXPECT_EQ(status_of([&] { node().read<Tally>("none", count_of); }), RAFTCS_ERR_NOT_FOUND);
   const auto read = [&] { node().read<Tally>("tally", count_of, {.stale = true}); };
   node().read<Tally>("tally", [&](Tally&, const Query& query) {

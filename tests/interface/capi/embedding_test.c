@@ -6,6 +6,7 @@ static node_t nodes[3];
 static void write_and_read_everywhere(void) {
   for (uint64_t count = 1; count <= 12; ++count) {
     submit(&nodes[count % 3], "counter");
+    assert_int_equal(read_count(&nodes[count % 3], RAFTCS_OWN_WRITES), count);
     for (int i = 0; i < 3; ++i) {
       assert_int_equal(read_count(&nodes[i], RAFTCS_LINEARIZABLE), count);
       assert_int_equal(read_count(&nodes[i], RAFTCS_STALE), count);
@@ -26,10 +27,12 @@ static void reads_are_local_with_and_without_a_majority(void** state) {
   OK(raftcs_client_query_wait(nodes[0].client, "counter", NULL, 0, &brief, &event));
   expect(event, RAFTCS_ERR_TIMED_OUT);
   assert_int_equal(read_count(&nodes[0], RAFTCS_STALE), 12);
+  assert_int_equal(read_count(&nodes[0], RAFTCS_OWN_WRITES), 12);
   raftcs_client_destroy(nodes[0].client); /* its successor cannot open a session yet */
   OK(raftcs_server_client(nodes[0].server, NULL, NULL, 0, &nodes[0].client, NULL));
   OK(raftcs_client_open(nodes[0].client));
   assert_int_equal(read_count(&nodes[0], RAFTCS_STALE), 12);
+  assert_int_equal(read_count(&nodes[0], RAFTCS_OWN_WRITES), 12);
   start(&nodes[1]);
   for (int i = 0; i < 2; ++i) assert_int_equal(read_count(&nodes[i], RAFTCS_LINEARIZABLE), 12);
   destroy(cluster, nodes, 3);

@@ -145,6 +145,7 @@ void add_server_messages(Table& t) {
   t.server("request_error", {RequestError{1, RequestId(6), RAFTCS_ERR_BUSY, 100, "try later"}});
   t.server("request_error_evicted", {RequestError{1, RequestId(2), RAFTCS_ERR_EVICTED, 0, ""}});
   t.server("push", {Push{1, PushId(42), bytes("job 9"), 3'600'000'000'000}});
+  t.server("push_index", {Push{1, PushId(42), bytes("job 9"), 3'600'000'000'000, Index(4711)}});
   t.server("push_batch", {Push{1, PushId(1), Bytes{}, 0}, Push{1, PushId(2), bytes("b"), 5}});
   t.server("topology", {Topology{kLeader, kMembers}});
   t.server("topology_no_leader", {Topology{{}, kMembers}});

@@ -534,6 +534,9 @@ func (r *runner) run(verb string, words []string) (answer string, err error) {
 	case "get":
 		value, _, err = r.kv.Get(all, key)
 		return word(value), err
+	case "getown":
+		value, _, err = r.kv.Get(raftcs.WithBounds(all, raftcs.Bounds{OwnWrites: true}), key)
+		return word(value), err
 	case "getwithin":
 		bounds := raftcs.Bounds{MaxAge: time.Duration(numberOf(words[1])) * time.Millisecond,
 			MinIndex: uint64(numberOf(words[2]))}

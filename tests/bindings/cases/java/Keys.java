@@ -60,6 +60,8 @@ final class Keys {
                 kv.put(value(words, 0), value(words, 1)).join().toString());
         verbs.put("version", words -> kv.version().join().toString());
         verbs.put("get", words -> Words.word(kv.get(value(words, 0)).join()));
+        verbs.put("getown", words -> Words.word(
+                kv.withOptions(CallOptions.DEFAULTS.withOwnWrites()).get(value(words, 0)).join()));
         verbs.put("getwithin", this::getWithin);
         verbs.put("del", words -> Words.yes(kv.delete(value(words, 0)).join()));
         verbs.put("cas", this::compareAndSwap);

@@ -38,6 +38,16 @@ class Pair:
         self.rows['to'] = self.rows.get('to', 0) + 1
         return self.rows['to']
 
+    @raftcs.command
+    def session(self, ctx: raftcs.Context) -> int:
+        return ctx.session
+
+    @raftcs.command
+    def announce(self, ctx: raftcs.Context, sessions: list[int]) -> int:
+        for session in sessions:
+            ctx.push(session, 'moved')
+        return self.move(ctx)
+
     @raftcs.query
     def moves(self) -> int:
         here.runs = runs_here() + 1
@@ -121,6 +131,33 @@ class LocalQueries(unittest.TestCase):
         self.assertRaises(raftcs.errors.TimedOut, ask, clients[last], 'moves', timeout=0.1)
         self.assertEqual(ask_here(clients[last], 'moves', stale=True), acknowledged)
         clients[last].close(keep_session=True)
+
+    def test_own_writes_see_replies_and_pushes(self) -> None:
+        """On a follower, nearly every stale query would miss these moves."""
+        cluster = self.enterContext(raftcs.TestCluster(3, [Pair], PATIENT))
+        clients = [cluster[i].client() for i in range(3)]
+        pairs = [client.service(Pair) for client in clients]
+        sessions = [pair.session() for pair in pairs]
+        pushes = [client.server_requests(90) for client in clients]
+        writer, before = cluster.client(), runs_here()
+        for moves in range(1, 160, 2):
+            at = moves % 3
+            pending = writer.start_submit('pair', pack(['announce', [sessions[at]]]))
+            next(pushes[at])
+            self.assertEqual(pairs[at].moves.options(own_writes=True)(), moves)
+            pending.result()
+            self.assertEqual(pairs[at].move(), pairs[at].moves.options(own_writes=True)())
+        self.assertGreater(runs_here(), before)
+
+        support.wait_until(lambda: pairs[0].moves.options(stale=True)() == 160, 'the last move')
+        writer.close()
+        for i in 1, 2:
+            clients[i].close()
+        for i in 1, 2:
+            cluster.stop(i)
+        self.assertRaises(raftcs.errors.TimedOut, pairs[0].move.options(timeout=0.1))
+        self.assertEqual(pairs[0].moves.options(own_writes=True)(), 160)
+        clients[0].close(keep_session=True)
 
     def test_failures_and_a_stop(self) -> None:
         cluster = self.enterContext(raftcs.TestCluster(1, [Pair], PATIENT))

@@ -6,14 +6,19 @@ import org.raftcs.internal.Native;
 
 /** The options of a call. It is immutable: each method returns a copy. */
 public final class CallOptions {
+    // The values of raftcs_consistency.
+    private static final int LINEARIZABLE = 0;
+    private static final int STALE = 1;
+    private static final int OWN_WRITES = 2;
+
     /** The defaults, which come from the client's settings. */
     public static final CallOptions DEFAULTS =
-            new CallOptions(0, false, 0, 0, true, null, null, null, false);
+            new CallOptions(0, LINEARIZABLE, 0, 0, true, null, null, null, false);
 
     private static final long FOR_EVER = -1;
 
     private final long timeoutMs;
-    private final boolean isStale;
+    private final int consistency;
     private final long maxAgeMs; // 0: any
     private final long minIndex; // 0: any
     private final boolean mayWait;
@@ -24,7 +29,7 @@ public final class CallOptions {
 
     private CallOptions(
             long timeoutMs,
-            boolean isStale,
+            int consistency,
             long maxAgeMs,
             long minIndex,
             boolean mayWait,
@@ -33,7 +38,7 @@ public final class CallOptions {
             byte[] declaration,
             boolean repeats) {
         this.timeoutMs = timeoutMs;
-        this.isStale = isStale;
+        this.consistency = consistency;
         this.maxAgeMs = maxAgeMs;
         this.minIndex = minIndex;
         this.mayWait = mayWait;
@@ -49,27 +54,39 @@ public final class CallOptions {
      */
     public CallOptions withTimeout(Duration timeout) {
         return new CallOptions(
-                milliseconds(timeout), isStale, maxAgeMs, minIndex, mayWait, name, same,
+                milliseconds(timeout), consistency, maxAgeMs, minIndex, mayWait, name, same,
                 declaration, repeats);
     }
 
     /** Waits until the reply arrives or the client is closed. */
     public CallOptions withoutTimeout() {
         return new CallOptions(
-                FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration, repeats);
+                FOR_EVER, consistency, maxAgeMs, minIndex, mayWait, name, same, declaration,
+                repeats);
     }
 
     /** Lets any server answer queries from its local state, which may lag. */
     public CallOptions withStaleReads() {
         return new CallOptions(
-                timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same, declaration, repeats);
+                timeoutMs, STALE, maxAgeMs, minIndex, mayWait, name, same, declaration, repeats);
+    }
+
+    /** Allows stale queries that include all that this client's replies and pushes have shown. */
+    public CallOptions withOwnWrites() {
+        if (Native.minorVersion() < 11) {
+            throw RaftcsException.of(Status.VERSION_MISMATCH, Outcome.NOT_APPLIED,
+                    "withOwnWrites() needs libraftcs 0.11 or later; upgrade it");
+        }
+        return new CallOptions(
+                timeoutMs, OWN_WRITES, maxAgeMs, minIndex, mayWait, name, same, declaration,
+                repeats);
     }
 
     /** Allows queries that are not linearizable, if the state is no older than this. */
     public CallOptions withMaxAge(Duration age) {
         return new CallOptions(
-                timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same, declaration,
-                repeats);
+                timeoutMs, consistency, milliseconds(age), minIndex, mayWait, name, same,
+                declaration, repeats);
     }
 
     /**
@@ -78,7 +95,7 @@ public final class CallOptions {
      */
     public CallOptions withMinIndex(long index) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, index, mayWait, name, same, declaration, repeats);
+                timeoutMs, consistency, maxAgeMs, index, mayWait, name, same, declaration, repeats);
     }
 
     /**
@@ -87,7 +104,8 @@ public final class CallOptions {
      */
     public CallOptions withoutWaiting() {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, false, name, same, declaration, repeats);
+                timeoutMs, consistency, maxAgeMs, minIndex, false, name, same, declaration,
+                repeats);
     }
 
     /**
@@ -97,7 +115,7 @@ public final class CallOptions {
      */
     public CallOptions withName(String commandName) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, commandName, same, declaration,
+                timeoutMs, consistency, maxAgeMs, minIndex, mayWait, commandName, same, declaration,
                 repeats);
     }
 
@@ -107,7 +125,7 @@ public final class CallOptions {
      */
     public CallOptions withSame(byte[] content) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, content.clone(),
+                timeoutMs, consistency, maxAgeMs, minIndex, mayWait, name, content.clone(),
                 declaration, repeats);
     }
 
@@ -118,7 +136,7 @@ public final class CallOptions {
     public CallOptions withDeclaration(String method) {
         byte[] text = Native.text(method.replace('\0', ' '));
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, text, repeats);
+                timeoutMs, consistency, maxAgeMs, minIndex, mayWait, name, same, text, repeats);
     }
 
     /**
@@ -127,7 +145,7 @@ public final class CallOptions {
      */
     public CallOptions withRepeat() {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration, true);
+                timeoutMs, consistency, maxAgeMs, minIndex, mayWait, name, same, declaration, true);
     }
 
     /** Derives the idempotency key for one of a call's commands; {@code part} starts at 1. */
@@ -147,7 +165,7 @@ public final class CallOptions {
 
     CallOptions linearizable() {
         return new CallOptions(
-                timeoutMs, false, 0, 0, mayWait, name, same, declaration, repeats);
+                timeoutMs, LINEARIZABLE, 0, 0, mayWait, name, same, declaration, repeats);
     }
 
     long timeoutMs() {
@@ -184,8 +202,8 @@ public final class CallOptions {
         return mayWait;
     }
 
-    boolean isStale() {
-        return isStale;
+    int consistency() {
+        return consistency;
     }
 
     long maxAgeMs() {

@@ -221,7 +221,7 @@ public final class Client implements AutoCloseable {
                 (handle, tag) ->
                         Native.start(
                                 handle, isQuery, place, name, with.same(), tag, payload,
-                                with.timeoutMs(), with.isStale(),
+                                with.timeoutMs(), with.consistency(),
                                 isQuery ? with.maxAgeMs() : 0, isQuery ? with.minIndex() : 0,
                                 with.declaration()),
                 with,

@@ -104,7 +104,7 @@ final class Link {
         try {
             boolean hasRun =
                     Native.queryHere(
-                            held, service, query, with.timeoutMs(), with.isStale(),
+                            held, service, query, with.timeoutMs(), with.consistency(),
                             with.maxAgeMs(), with.minIndex(), with.declaration(), row, bytes);
             return hasRun ? Event.of(row, bytes, 0) : null;
         } finally {

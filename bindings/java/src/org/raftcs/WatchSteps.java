@@ -27,7 +27,7 @@ final class WatchSteps implements LiveQuery.Steps {
         this.client = client;
         mayWait = with.mayWait();
         number = client.link().use(handle -> Native.watch(
-                handle, service, query, with.timeoutMs(), with.isStale(), with.maxAgeMs(),
+                handle, service, query, with.timeoutMs(), with.consistency(), with.maxAgeMs(),
                 with.minIndex(), with.declaration(), with.repeats()));
         if (number < 0) {
             throw RaftcsException.refusal(Status.of((int) number));

@@ -331,6 +331,10 @@ impl Session {
             "watchfrom" => kv.watch_from(key, number(words[0])).wait().map(ok),
             "watchprefixfrom" => kv.watch_prefix_from(key, number(words[0])).wait().map(ok),
             "get" => Ok(kv.get(key).wait()?.map_or("-".to_owned(), |value| word(&value))),
+            "getown" => {
+                let found = Kv::new(&self.client.own_writes()).get(key).wait()?;
+                Ok(found.map_or("-".to_owned(), |value| word(&value)))
+            }
             "getwithin" => {
                 let mut client = self.client.with_min_index(number(words[1]));
                 if words[0] != "0" {

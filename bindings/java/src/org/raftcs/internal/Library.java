@@ -20,6 +20,8 @@ final class Library {
 
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
 
+    static long loadedMinor; // set while Native is initialised
+
     private Library() {}
 
     static void load() {
@@ -69,6 +71,7 @@ final class Library {
         long major = version >> 24;
         long minor = version >> 16 & 255;
         if (major == Version.MAJOR && minor >= OLDEST_MINOR) {
+            loadedMinor = minor;
             return null;
         }
         return String.format(

@@ -39,6 +39,10 @@ public final class Native {
 
     public static native byte[] statusText(int status);
 
+    public static long minorVersion() {
+        return Library.loadedMinor;
+    }
+
     public static native boolean isRetriable(int status);
 
     public static native long createQueue();
@@ -71,7 +75,7 @@ public final class Native {
             long tag,
             byte[] payload,
             long timeoutMs,
-            boolean isStale,
+            int consistency,
             long maxAgeMs,
             long minIndex,
             byte[] declaration);
@@ -81,7 +85,7 @@ public final class Native {
             byte[] service,
             byte[] payload,
             long timeoutMs,
-            boolean isStale,
+            int consistency,
             long maxAgeMs,
             long minIndex,
             byte[] declaration,
@@ -93,7 +97,7 @@ public final class Native {
             byte[] service,
             byte[] payload,
             long timeoutMs,
-            boolean isStale,
+            int consistency,
             long maxAgeMs,
             long minIndex,
             byte[] declaration,

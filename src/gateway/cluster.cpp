@@ -146,7 +146,9 @@ void Cluster::send(const RequestPointer& request) {
                            : own != service_clients_.end()
                                ? own->second
                                : clients_[next_client_++ % clients_.size()];
-  const auto done = [this, request](const raftcs::Event& event) {
+  const auto done = [this, request, handle = client.handle()](const raftcs::Event& event) {
+    // The library does not ask again, but the key may get its missing role.
+    if (event.status() == RAFTCS_ERR_SESSION_REJECTED) raftcs_client_open(handle);
     ended(request, reply_of(event));
   };
   try {

@@ -60,18 +60,13 @@ RAFTCS_API void raftcs_disconnect(raftcs_client_t* client);
 
 /* [waits] Asks `service` whether `method` is a command or a query, and for its types. That takes
  * one query, with the deadline client.request.timeout_ms, so keep a call that you make often. The
- * call has the signature of that moment: prepare it again to use what a deployment has added.
+ * call has the signature of that moment: prepare it again to use what a deployment has added. While
+ * the client knows no leader, the query is stale, so it needs neither a quorum nor a session.
  *
  * Returns a call for raftcs_call_destroy, also on failure; NULL only if memory has run out. Its
  * status is then NOT_FOUND if there is no such service or method, UNSUPPORTED if the service has no
- * typed methods, or that of the failed query. Such a call stays failed, also after an outage has
- * ended. A program that keeps a call, which may start as NULL, does this before each use:
- *
- *   raftcs_call_reset(call);
- *   if (raftcs_call_status(call) != RAFTCS_OK) {
- *     raftcs_call_destroy(call);
- *     call = raftcs_call_prepare(client, "bank", "transfer");
- *   } */
+ * typed methods, or that of the failed query. NOT_FOUND is retriable after a stale query. Such a
+ * call stays failed until raftcs_call_begin succeeds. */
 RAFTCS_API raftcs_call_t* raftcs_call_prepare(raftcs_client_t* client, const char* service,
                                               const char* method);
 
@@ -80,9 +75,15 @@ RAFTCS_API raftcs_call_t* raftcs_call_prepare(raftcs_client_t* client, const cha
 RAFTCS_API raftcs_call_t* raftcs_call_prepare_in_harness(struct raftcs_harness* harness,
                                                          const char* method);
 
+/* Starts a new request on a call that the program keeps: does raftcs_call_reset, and returns
+ * raftcs_call_status. If preparing the call has failed, it first repeats that, and only then
+ * [waits]. Get the handles of the arguments and the result after it: those of a failed call stay
+ * unusable. */
+RAFTCS_API raftcs_status_t raftcs_call_begin(raftcs_call_t* call);
+
 /* Returns the arguments, as a record with the declared names. The handle is the same each time, and
  * lives as long as the call. An argument keeps its last value from one invocation to the next, so
- * call raftcs_call_reset before each new request. Only an argument that was not set since then gets
+ * call raftcs_call_begin before each new request. Only an argument that was not set since then gets
  * its default. Start a list or map with raftcs_set_empty. Strings, scans and copies from it are
  * valid until the call is next invoked, submitted, watched or reset. */
 RAFTCS_API raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call);
@@ -202,8 +203,8 @@ RAFTCS_API int32_t raftcs_call_app_code(const raftcs_call_t* call);
 RAFTCS_API int32_t raftcs_call_outcome(const raftcs_call_t* call);
 
 /* Returns 1 if the call had no effect and may succeed unchanged, as raftcs_event_is_retriable.
- * Directly after raftcs_call_prepare, it says whether preparing a new call may succeed. Invoking,
- * submitting or watching a call whose preparation has failed is never retriable. */
+ * Directly after raftcs_call_prepare or raftcs_call_begin, it says whether preparing may succeed
+ * later. Invoking, submitting or watching a call that is not prepared is never retriable. */
 RAFTCS_API int32_t raftcs_call_is_retriable(const raftcs_call_t* call);
 
 /* Returns the log index of the reply, for raftcs_call_options_t.min_index; 0 without a reply. */

@@ -192,9 +192,20 @@ function proxyOf(client, openWatch, target, options = {}) {
   const refresh = async () => {
     fetching ??= fetchMethods(client, service, queryOptions);
     try {
-      methods = await fetching;
+      return methods = await fetching;
     } finally {
       fetching = undefined;
+    }
+  };
+  // A command runs the leader's code, and queries may go to a member with other code.
+  let askingLeader;
+  const refreshFromLeader = async () => {
+    askingLeader ??= fetchMethods(client, service,
+      { timeout: options.timeout, signal: options.signal, declaration: 'command' });
+    try {
+      return methods = await askingLeader;
+    } finally {
+      askingLeader = undefined;
     }
   };
   const declaredOptions = new Map(); // by method
@@ -222,8 +233,9 @@ function proxyOf(client, openWatch, target, options = {}) {
       return decode(method, reply, { keepsUnknown: true, isExact: method.applies_defaults });
     } catch (error) {
       if (reply.appCode !== 0 && !UNMATCHED.includes(reply.appCode)) throw error;
-      await refresh().catch(() => { throw error; }); // only that error has the call's outcome
-      return decode(methods.get(name) ?? method, reply, { keepsUnknown: true });
+      const newer = await (method.kind === 'command' ? refreshFromLeader() : refresh())
+        .catch(() => { throw error; }); // only that error has the call's outcome
+      return decode(newer.get(name) ?? method, reply, { keepsUnknown: true });
     }
   };
   const open = (payload, others) => openWatch(service, payload, { ...queryOptions, ...others });

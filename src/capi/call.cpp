@@ -1,14 +1,17 @@
 // call.cpp: prepared calls (raftcs_call.h).
 //
 // The status of a call is that of its result, which each invocation or completion replaces. An
-// error in preparing it is final. An error in its arguments also becomes the status, and stops it
-// from being sent until a reset, but says nothing about the operations that are in flight already.
+// error in preparing it stays until raftcs_call_begin succeeds. An error in its arguments also
+// becomes the status, and stops it from being sent until a reset, but says nothing about the
+// operations that are in flight already.
 #include "capi/call.hpp"
 
 #include <algorithm>
+#include <format>
 #include <vector>
 
 #include "capi/call_builtin.hpp"
+#include "capi/declared_calls.hpp"
 #include "capi/event.hpp"
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
@@ -51,6 +54,7 @@ struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
   const raftcs::Status& status() const { return result_pool.status(); }
 
   std::unique_ptr<raftcs::capi::CallTarget> target;  // null for a push
+  std::string service, method;                       // a harness has no service name
   raftcs::Status preparation;
   raftcs::tables::Signature signature;
   std::string declaration;  // of the signature, by which the client adapts to other code
@@ -88,38 +92,61 @@ void fail_preparation(raftcs_call* call, const Status& why) {
 Status make_roots(raftcs_call* call, Access of_arguments) {
   tables::Method& method = call->signature.method;
   call->argument_type = values::record_of(std::move(method.arguments));
-  call->arguments = call->argument_pool.make_root(
+  values::Value* const arguments = call->argument_pool.make_root(
       &call->argument_type, std::make_unique<values::Root>(method.name.c_str(), of_arguments));
+  RCS_TRY(values::initialize(arguments));
+  // Nothing fails after this, so the caller gets no handle whose type a further attempt replaces.
   call->result = call->result_pool.make_root(
       &method.result, std::make_unique<values::Root>("result", Access::read_only));
-  return values::initialize(call->arguments);
+  call->arguments = arguments;
+  return Status::ok();
 }
 
-Result<tables::Signature> find_signature(raftcs_call* call, std::string_view service,
-                                         std::string_view method, const Reply& description) {
-  RCS_ASSIGN(operation, builtin::find_operation(service, method, description));
-  if (operation == nullptr)
-    return tables::read_signature(description.app_code == 0 ? description.data.view() : "", method);
+Result<tables::Signature> signature_in(const Reply& description, std::string_view method) {
+  const bool has_result = description.status.is_ok() && description.app_code == 0;
+  return tables::read_signature(has_result ? description.data.view() : "", method);
+}
+
+// Even a command gets the signature of the code that answers queries. On an embedded node that is
+// the program's own code, whose names the program uses. DeclaredCalls adapts it to the leader's.
+Result<tables::Signature> find_signature(raftcs_call* call, const Description& description) {
+  RCS_ASSIGN(operation, builtin::find_operation(call->service, call->method, description.reply));
   call->builtin = operation;
-  RCS_ASSIGN(declared, builtin::method_of(*operation));
-  return tables::Signature{.method = std::move(declared)};
+  if (operation != nullptr) {
+    RCS_ASSIGN(declared, builtin::method_of(*operation));
+    return tables::Signature{.method = std::move(declared)};
+  }
+  auto own = signature_in(description.reply, call->method);
+  if (own || own.status().code() != RAFTCS_ERR_NOT_FOUND || description.is_stale) return own;
+  auto leaders = signature_in(call->target->invoke({.is_query = true,
+                                                    .payload = tables::kDescribeQuery,
+                                                    .declaration = DeclaredCalls::kOfCommands}),
+                              call->method);
+  if (leaders && leaders->method.kind == tables::Method::Kind::command) return leaders;
+  return own;
 }
 
-Status describe(raftcs_call* call, const char* service, const char* method) {
-  if (method == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the method is NULL"};
-  const Reply reply = call->target->invoke({.is_query = true, .payload = tables::kDescribeQuery});
-  call->reply.is_retriable = reply.is_retriable;
-  if (reply.is_retriable)
-    RCS_TRY(
-        with_text(reply.status).with_context("preparing the call failed, so prepare a new one"));
-  RCS_TRY(reply.status);
-  auto signature = find_signature(call, service != nullptr ? service : "", method, reply);
+Status preparation_error(raftcs_call* call, const Description& description, const Status& why) {
+  call->reply.is_retriable = description.reply.is_retriable ||
+                             (description.is_stale && why.code() == RAFTCS_ERR_NOT_FOUND);
+  if (!call->reply.is_retriable) return why;
+  return with_text(why).with_context(
+      "preparing the call failed, so call raftcs_call_begin or prepare a new one");
+}
+
+Status describe(raftcs_call* call) {
+  const Description description = call->target->describe();
+  if (const Status& asked = description.reply.status; !asked.is_ok())
+    return preparation_error(call, description, asked);
+  auto signature = find_signature(call, description);
   if (!signature) {
     const std::string subject =
-        service ? "service '" + std::string(service) + "' " : "the service ";
-    return {signature.status().code(), subject + signature.status().text()};
+        call->service.empty() ? "the service " : std::format("service '{}' ", call->service);
+    return preparation_error(call, description,
+                             {signature.status().code(), subject + signature.status().text()});
   }
   call->signature = std::move(*signature);
+  call->declaration.clear();
   const tables::Method& described = call->signature.method;
   if (call->signature.applies_defaults)
     call->declaration = (call->is_query() ? "query " : "command ") + described.name + "(" +
@@ -165,6 +192,21 @@ raftcs_call_t* new_call(const Prepare& prepare) noexcept {
     return RAFTCS_OK;
   });
   return made == RAFTCS_OK ? call.release() : nullptr;
+}
+
+// The call stays failed if memory runs out.
+void prepare_again(raftcs_call* call) {
+  call->reply = {};
+  call->argument_pool.clear_failure();
+  call->result_pool.clear_failure();
+  const raftcs_status_t code = guard([&] {
+    if (const Status status = describe(call); !status.is_ok())
+      fail_preparation(call, status);
+    else
+      call->preparation = status;
+    return RAFTCS_OK;
+  });
+  if (code != RAFTCS_OK) fail_preparation(call, {code, "out of memory"});  // needs no memory
 }
 
 // Requires: the call is prepared.
@@ -305,8 +347,11 @@ raftcs_call_t* prepare_call(
     const std::function<Result<std::unique_ptr<CallTarget>>()>& make_target) noexcept {
   return new_call([&](raftcs_call* call) -> Status {
     RCS_ASSIGN(target, make_target());
+    if (method == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the method is NULL"};
+    call->service = service != nullptr ? service : "";
+    call->method = method;
     call->target = std::move(target);
-    return describe(call, service, method);
+    return describe(call);
   });
 }
 
@@ -335,6 +380,14 @@ void raftcs_call_reset(raftcs_call_t* call) {
     raftcs::capi::clear_root(call->arguments);
     call->argument_pool.fail(values::initialize(call->arguments));
   });
+}
+
+raftcs_status_t raftcs_call_begin(raftcs_call_t* call) {
+  if (call == nullptr) return RAFTCS_ERR_NO_MEMORY;
+  if (const raftcs_status_t bad = raftcs::capi::check_handle(call)) return bad;
+  raftcs_call_reset(call);
+  if (!call->preparation.is_ok() && call->target != nullptr) raftcs::capi::prepare_again(call);
+  return call->status().code();
 }
 
 raftcs_status_t raftcs_call_invoke(raftcs_call_t* call, const raftcs_call_options_t* options) {

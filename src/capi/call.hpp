@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "base/result.hpp"
 #include "raftcs_call.h"
+#include "tables/types/description_reader.hpp"
 
 namespace raftcs::capi {
 
@@ -30,6 +31,11 @@ struct Reply {
   Bytes data{};
 };
 
+struct Description {
+  Reply reply;
+  bool is_stale = false;  // what it lacks may exist by now
+};
+
 inline Status watch_has_ended() {
   return {RAFTCS_ERR_CANCELLED, "the watch has ended; start another with raftcs_call_watch"};
 }
@@ -37,6 +43,10 @@ inline Status watch_has_ended() {
 class CallTarget {
  public:
   virtual ~CallTarget() = default;
+  // Of the code that answers the target's queries.
+  virtual Description describe() {
+    return {invoke({.is_query = true, .payload = tables::kDescribeQuery})};
+  }
   virtual Reply invoke(const Request& request) = 0;
   virtual Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) = 0;
 

@@ -1,4 +1,5 @@
 // call_client.cpp: the functions of raftcs_call.h that work on a client.
+#include <algorithm>
 #include <atomic>
 
 #include "capi/call.hpp"
@@ -7,6 +8,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs_watch.h"
+#include "sys/clock.hpp"
 
 namespace raftcs::capi {
 namespace {
@@ -54,6 +56,32 @@ class ClientTarget final : public CallTarget {
     client_.core = client.core;
   }
   ~ClientTarget() override { unwatch(); }
+
+  Description describe() override {
+    Request request{.is_query = true, .payload = tables::kDescribeQuery};
+    Call query;
+    Declared none;
+    raftcs_status_t code = in_callback ? RAFTCS_ERR_WRONG_THREAD : check_handle(&client_);
+    if (code == RAFTCS_OK)
+      code = check_query(*client_.core, service_.c_str(), request.payload.data(),
+                         request.payload.size(), nullptr, &query, &none);
+    query.routing = client::Routing::unless_leaderless;
+    const Mono deadline = query.deadline;
+    raftcs_event_t* event = nullptr;
+    if (code == RAFTCS_OK)
+      code = client_.core->post_and_wait(*client_.runtime, std::move(query), &event);
+    if (code != RAFTCS_OK) return {Reply::not_sent(refusal_of(code, request))};
+    if (Reply reply = take(event); reply.status.code() != RAFTCS_ERR_NO_LEADER)
+      return {std::move(reply)};
+
+    raftcs_call_options_t stale{};
+    stale.struct_size = sizeof stale;
+    stale.consistency = RAFTCS_STALE;
+    if (deadline != Mono::never())
+      stale.timeout_ms = std::max<int64_t>((deadline - sys::mono_now()) / kNsPerMs, 1);
+    request.options = &stale;
+    return {.reply = invoke(request), .is_stale = true};
+  }
 
   Reply invoke(const Request& request) override {
     const auto wait = request.is_query ? raftcs_client_query_wait : raftcs_client_submit_wait;

@@ -76,6 +76,8 @@ raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, 
   out->tag = tag;
   out->service = name;
   out->payload = Bytes::borrow(data, len);
+  if (DeclaredCalls::describes_commands(out->payload.view(), o.declaration))
+    out->routing = client::Routing::to_leader;
   if (o.user != nullptr) {
     if (kind == Call::Kind::admin || !tables::check_user_name(o.user).is_ok())
       return RAFTCS_ERR_INVALID_ARGUMENT;

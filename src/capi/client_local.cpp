@@ -75,7 +75,8 @@ SessionNum LocalReader::look_up_session(client::Runtime& runtime, client::Sessio
 std::optional<server::LocalAnswer> LocalReader::run(client::Runtime& runtime,
                                                     client::SessionHandle handle,
                                                     const client::Engine::Call& call) {
-  if (!has_session_ || is_closed_) return std::nullopt;
+  if (!has_session_ || is_closed_ || call.routing == client::Routing::to_leader)
+    return std::nullopt;
   SessionNum session(session_.load());
   if (!session) {
     if (!node_->offers(call.service)) return std::nullopt;

@@ -20,6 +20,9 @@ struct DeclaredCalls::KnownMethod {
   // The service adapts such calls to the code that runs them, so this is never out of date.
   bool sends_declaration = false;
   tables::Type service_result{};  // of the latest description, for its former names
+  // Those of code that has refused even a call with its declaration, as release 0.10 does if the
+  // call names an argument that the code lacks. Later calls omit such arguments at once.
+  std::optional<std::vector<tables::Field>> strict_arguments{};
 };
 
 namespace {
@@ -27,11 +30,19 @@ namespace {
 constexpr size_t kKnownMethodsMax = 4096;
 
 DeclaredCalls::Call description_query(DeclaredCalls::Call call, const std::string& service) {
+  if (call.kind == DeclaredCalls::Call::Kind::submit) call.routing = client::Routing::to_leader;
   call.kind = DeclaredCalls::Call::Kind::query;
   call.service = service;
   if (call.watch) call.watch = std::make_shared<client::Watch>(call.watch->unstarted());
   call.payload = Bytes::borrow(tables::kDescribeQuery.data(), tables::kDescribeQuery.size());
   return call;
+}
+
+std::string declared_payload(const DeclaredCalls::KnownMethod& method, std::string_view call,
+                             const std::optional<std::vector<tables::Field>>& service) {
+  if (!service) return tables::with_declaration(call, method.declaration);
+  return tables::with_declaration(tables::without_unknown_defaults(call, *method.client, *service),
+                                  method.declaration);
 }
 
 Status check_call(const tables::Method& method, std::string_view payload) {
@@ -72,8 +83,15 @@ size_t DeclaredCalls::MethodHash::operator()(const MethodKey& key) const {
   return hash(key.first) ^ hash(key.second);
 }
 
+bool DeclaredCalls::describes_commands(std::string_view query, const char* declaration) {
+  return query == tables::kDescribeQuery && declaration != nullptr &&
+         std::string_view(declaration) == kOfCommands;
+}
+
 const char* DeclaredCalls::if_adaptable(const char* declaration) {
-  return declaration != nullptr && std::strpbrk(declaration, "{=") ? declaration : nullptr;
+  if (declaration == nullptr) return nullptr;
+  const bool is_adaptable = std::strpbrk(declaration, "{=") || std::strstr(declaration, " was ");
+  return is_adaptable ? declaration : nullptr;
 }
 
 std::shared_ptr<DeclaredCalls::KnownMethod> DeclaredCalls::method_of(const Call& call,
@@ -105,8 +123,10 @@ void DeclaredCalls::begin(Call* call, const Declared& declared) {
   if (call->watch) op.stage = Stage::resent;  // the code can change while it waits
   if (op.method->sends_declaration || call->watch ||
       (is_command && tables::omits_set_default(*op.method->client, call->payload.view()))) {
-    std::string payload = tables::with_declaration(call->payload.view(), declared.text);
-    if (payload.size() <= payload_bytes_max_) call->payload = Bytes::adopt(std::move(payload));
+    std::string payload =
+        declared_payload(*op.method, call->payload.view(), op.method->strict_arguments);
+    op.has_declaration = payload.size() <= payload_bytes_max_;
+    if (op.has_declaration) call->payload = Bytes::adopt(std::move(payload));
   }
   operations_.emplace(call->op_id, std::move(op));
   sent_commands_ += is_command;
@@ -197,7 +217,7 @@ bool DeclaredCalls::on_description(Operation& op, const client::Event& descripti
     method.sends_declaration = false;
     return true;
   }
-  std::string payload = tables::with_declaration(op.call.payload.view(), method.declaration);
+  std::string payload = declared_payload(method, op.call.payload.view(), service->method.arguments);
   if (payload.size() > payload_bytes_max_) return true;
   if (const Status fit = check_call(service->method, payload); !fit.is_ok()) {
     // The service has seen only positions, so it could not name an argument that it lacks.
@@ -208,6 +228,7 @@ bool DeclaredCalls::on_description(Operation& op, const client::Event& descripti
     return true;
   }
   method.sends_declaration = true;
+  if (op.has_declaration) method.strict_arguments = service->method.arguments;
   return resend(op, Bytes::adopt(std::move(payload)), sender);
 }
 

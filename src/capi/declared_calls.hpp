@@ -6,6 +6,9 @@
 //   sent ──wrong arguments──▶ refused ──the description, if the call can fit──▶ resent
 //     └──an ambiguous result──▶ unread ◀──an ambiguous result─────────────────────┘
 //
+// The description comes from where the call has run. For a command that is the leader, whose code
+// may differ from that of the member that answers the client's queries.
+//
 // An operation always has exactly one request in the engine, under its own id and deadline. So
 // timeouts, cancelling and closing end it as any other.
 //
@@ -43,7 +46,11 @@ class DeclaredCalls {
 
   explicit DeclaredCalls(uint64_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
 
-  // Only a method with defaults or records needs its declaration.
+  // As the declaration of the query "$methods", this asks for the code that runs commands.
+  static constexpr const char* kOfCommands = "command";
+  static bool describes_commands(std::string_view query, const char* declaration);
+
+  // Only a method with defaults, records or former names needs its declaration.
   static const char* if_adaptable(const char* declaration);
   // Null if the declaration is invalid.
   std::shared_ptr<KnownMethod> method_of(const Call& call, std::string_view declaration);
@@ -67,7 +74,8 @@ class DeclaredCalls {
     Call call;  // as the program gave it
     bool is_blocking = false;
     Stage stage = Stage::sent;
-    client::Event held{};  // in the stages refused and unread
+    bool has_declaration = false;  // in its first request
+    client::Event held{};          // in the stages refused and unread
 
     bool is_command() const { return call.kind == Call::Kind::submit; }
   };

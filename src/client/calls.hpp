@@ -27,6 +27,7 @@ class QueryCall {
 
   bool is_outside = false;  // sent to a nearby member, outside of the session
   bool may_retry_failure = true;
+  Routing routing = Routing::by_options;
   std::unique_ptr<wire::QueryResponse> early_reply;  // it waits until the session is open
   wire::Consistency consistency = wire::Consistency::linearizable;
   uint64_t max_age_ms = 0;

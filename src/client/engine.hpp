@@ -70,6 +70,13 @@ struct SessionOptions {
   uint32_t unacked_pushes_max = 10'000;  // manual mode: undelivered + unacknowledged
 };
 
+// Where a query goes.
+enum class Routing : uint8_t {
+  by_options,  // as reads_nearest and reads_from say
+  to_leader,
+  unless_leaderless,  // by the options, but it ends with NO_LEADER once the client knows no leader
+};
+
 using SessionHandle = uint32_t;  // within one Engine; never reused
 using LinkId = uint32_t;         // one physical connection attempt; never reused
 
@@ -158,6 +165,7 @@ class Engine {
     uint64_t max_age_ms = 0;                                          // likewise: wire::Query
     Index min_index = {};
     Kind kind = Kind::submit;
+    Routing routing = Routing::by_options;  // query
     std::string endpoint{};  // admin; empty: the leader
     std::shared_ptr<Watch> watch{};  // query: it waits for the next result of this watch
   };

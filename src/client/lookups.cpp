@@ -53,6 +53,7 @@ void Queries::add(Session& s, Engine::Call&& call, Mono now) {
   c.tag = call.tag;
   c.deadline = call.deadline;
   c.query.submitted_at = now;
+  c.query.routing = call.routing;
   c.query.consistency = call.consistency;
   c.query.max_age_ms = call.max_age_ms;
   c.query.min_index = call.min_index;
@@ -82,6 +83,14 @@ void Queries::send_ready(Session& s, Mono now) {
     if (c.query.early_reply && s.bound()) {
       deliver_early_reply(s, slot);
       continue;
+    }
+    if (c.query.routing == Routing::unless_leaderless && s.searching()) {
+      const raftcs_status_t trouble = s.search.trouble();
+      if (trouble == RAFTCS_ERR_NO_LEADER || trouble == RAFTCS_ERR_UNREACHABLE) {
+        end(s, slot, RAFTCS_ERR_NO_LEADER, kNotApplied, s.search.trouble_text());
+        continue;
+      }
+      s.queries.look_at = std::min(s.queries.look_at, now + kLookForNearNs);
     }
     Link* const link = link_for(s, c, near, now);
     if (c.watch && link != nullptr && link->too_large(c.payload)) c.watch->refused(now);
@@ -153,7 +162,8 @@ void Queries::release(Session& s, RefusedQueries& refused, Mono now) {
 
 // Null: the query waits.
 Link* Queries::link_for(Session& s, const PendingCall& c, Link* near, Mono now) {
-  if (near != nullptr || !s.options.reads_from.empty()) return near;
+  const bool reads_elsewhere = near != nullptr || !s.options.reads_from.empty();
+  if (reads_elsewhere && c.query.routing != Routing::to_leader) return near;
   if (s.bound()) return s.link;
   if (s.phase == Phase::asking && c.link == 0 && may_go_early(s, c)) return s.link;
   if (!goes_without_session(s, c)) return nullptr;

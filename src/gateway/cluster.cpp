@@ -71,13 +71,8 @@ void Cluster::ask(std::string service, Message message, std::string name, Done d
 std::variant<Cluster::Lease, Answer> Cluster::lease_session(const Grant* token,
                                                             const std::string& service) {
   if (token == nullptr) return Lease();
-  const auto open = [this] {
-    raftcs::Config config = config_;
-    config.set("client.reads", "leader");  // On other members, a query has no session.
-    raftcs::Client client(config, pump_);
-    client.open();
-    return client;
-  };
+  // On other members, a query has no session.
+  const auto open = [this] { return open_leader_client(); };
   try {
     if (Lease session = token_sessions_.lease(token->token_id, service, open)) return session;
   } catch (const raftcs::Error& error) {
@@ -128,6 +123,23 @@ void Cluster::isolate(const std::string& service) {
   }
 }
 
+raftcs::Client Cluster::open_leader_client() {
+  raftcs::Config config = config_;
+  config.set("client.reads", "leader");
+  raftcs::Client client(config, pump_);
+  client.open();
+  return client;
+}
+
+raftcs::Client& Cluster::client_for(const Request& request) {
+  if (request.session) return request.session->client;
+  if (request.message.is_for_leader)
+    return leader_client_ ? *leader_client_ : leader_client_.emplace(open_leader_client());
+  const auto own =
+      request.message.is_query ? service_clients_.end() : service_clients_.find(request.service);
+  return own != service_clients_.end() ? own->second : clients_[next_client_++ % clients_.size()];
+}
+
 void Cluster::send(const RequestPointer& request) {
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(request->deadline - Clock::now());
   const Message& message = request->message;
@@ -140,16 +152,11 @@ void Cluster::send(const RequestPointer& request) {
     options.name = request->name;
     options.same = message.same;
   }
-  const auto own =
-      message.is_query ? service_clients_.end() : service_clients_.find(request->service);
-  raftcs::Client& client = request->session ? request->session->client
-                           : own != service_clients_.end()
-                               ? own->second
-                               : clients_[next_client_++ % clients_.size()];
   const auto done = [this, request](const raftcs::Event& event) {
     ended(request, reply_of(event));
   };
   try {
+    raftcs::Client& client = client_for(*request);
     if (message.is_query)
       client.query(request->service, message.payload, done, options);
     else

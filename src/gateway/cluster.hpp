@@ -61,6 +61,8 @@ class Cluster {
     return watch_client_ ? *watch_client_ : watch_client_.emplace(io_, config_);
   }
 
+  bool reads_nearest() const { return reads_nearest_; }
+
   // Whether every client of the pool has a session with a leader.
   bool is_connected() const;
 
@@ -71,6 +73,7 @@ class Cluster {
     clients_.clear();
     service_clients_.clear();
     watch_client_.reset();
+    leader_client_.reset();
   }
 
   raftcs::Pump& pump() { return pump_; }
@@ -89,6 +92,8 @@ class Cluster {
   };
   using RequestPointer = std::shared_ptr<Request>;
 
+  raftcs::Client open_leader_client();  // its queries go to the leader
+  raftcs::Client& client_for(const Request& request);
   void send(const RequestPointer& request);
   void ended(const RequestPointer& request, const Reply& reply);
   void wait_for_events();
@@ -97,12 +102,14 @@ class Cluster {
 
   boost::asio::io_context& io_;
   raftcs::Config config_;
+  const bool reads_nearest_ = config_.get("client.reads") == "nearest";
   const std::chrono::milliseconds timeout_;
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
   std::map<std::string, raftcs::Client> service_clients_;  // see isolate()
   std::string isolation_failure_;                          // as last logged
   std::optional<WatchClient> watch_client_;
+  std::optional<raftcs::Client> leader_client_;  // opened for the first Message::is_for_leader
   TokenSessions<raftcs::Client> token_sessions_;
   SessionRule is_session_allowed_ = [](const std::string&, const std::string&) { return true; };
   std::vector<Lease> closing_;

@@ -12,11 +12,12 @@ constexpr size_t kCachedServicesMax = 1024;
 
 }  // namespace
 
-// A request with bounds may be answered without a leader, so it waits for no other.
+// A request with bounds, or for the leader, may get another answer, so it waits for no other.
 void Descriptions::fetch(const std::string& service, Request request) {
   request.query.payload = tools::kDescribeQuery;
   request.query.is_query = true;
-  if (request.query.bounds.max_age_ms != 0 || request.query.bounds.min_index != 0) {
+  if (request.query.bounds.max_age_ms != 0 || request.query.bounds.min_index != 0 ||
+      request.query.is_for_leader) {
     const auto on_reply = [this, service, done = request.done](const Reply& reply) {
       done(reply, remember(service, reply));
     };

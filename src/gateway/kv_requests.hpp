@@ -18,8 +18,9 @@ struct Message {
   bool is_query = false;
   // The bytes that must match when the idempotency key is reused; nullopt: the whole payload.
   std::optional<std::string> same{};
-  ReadBounds bounds{};  // only for queries
-  std::string user{};   // for whom the gateway vouches; "": no user
+  ReadBounds bounds{};         // only for queries
+  std::string user{};          // for whom the gateway vouches; "": no user
+  bool is_for_leader = false;  // a query that the nearest member must not answer
 };
 
 // Whether this is a write whose conditions the service cannot check in a single command.

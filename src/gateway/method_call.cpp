@@ -92,6 +92,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   void fetch_description() {
     Message query;
     query.bounds = request_.route.bounds;
+    query.is_for_leader = asks_leader_;
     descriptions_.fetch(request_.route.service,
                         {.query = std::move(query),
                          .deadline = deadline_,
@@ -141,6 +142,10 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   void call() {
     const Route& route = request_.route;
     method_ = description_->find(route.key);
+    // A command runs the leader's code, which may differ from that of the nearest member.
+    const bool may_be_command = method_ == nullptr || !method_->is_query;
+    if (may_be_command && cluster_.reads_nearest() && !std::exchange(asks_leader_, true))
+      return fetch_description();
     if (method_ == nullptr)
       return refuse_mismatch(404, no_such_method_text(route.service), tools::kNoSuchMethod);
     if (auto refused = refuse_kind()) return done_(std::move(*refused));
@@ -241,6 +246,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   const Gateway::Done done_;
   const Cluster::Clock::time_point deadline_ = Cluster::Clock::now() + cluster_.timeout();
   Descriptions::Description description_;
+  bool asks_leader_ = false;  // for the description
   const tools::ServiceMethod* method_ = nullptr;
   Repetition repetition_ = Repetition::harmless;
   bool may_share_session_ = true;

@@ -24,6 +24,7 @@ from .msgpack import pack, unpack
 
 Service = TypeVar("Service")
 UNMATCHED = (Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS)  # no method has run
+_OF_COMMANDS = Declared("command", is_blocking_command=False)  # the leader answers DESCRIBE
 
 
 @dataclasses.dataclass
@@ -215,15 +216,20 @@ def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
     return Stub(method["kind"] == "query", encode_plain, decode, description=method)
 
 
+def _takes_declaration(send: Callable[..., Any]) -> bool:
+    """A subclass of a client may take none."""
+    return any(each.name == "_declared" or each.kind is each.VAR_KEYWORD
+               for each in inspect.signature(send).parameters.values())
+
+
 @functools.lru_cache(maxsize=1024)
 def _adapting_options(client: Any, method: Method, passed: int = 0) -> Mapping[str, Any]:
-    """Only records and defaults can be adapted. A subclass of a client may take no declaration.
-    An argument that the caller has passed must never be omitted."""
+    """Only records and defaults can be adapted.
+    An argument that the caller has passed may be omitted only if it has an empty default value."""
     if not method.has_tables or not {"{", "="} & set(method.declaration):
         return {}
     send = client.query if method.is_query else client.submit
-    if not any(each.name == "_declared" or each.kind is each.VAR_KEYWORD
-               for each in inspect.signature(send).parameters.values()):
+    if not _takes_declaration(send):
         return {}
     is_blocking = not (method.is_query or inspect.iscoroutinefunction(send))
     return {"_declared": Declared(method.declare(passed) + "\nfills_defaults", is_blocking)}
@@ -346,7 +352,7 @@ class RemoteMethod:
         send = target.client.query if stub.is_query else target.client.submit
         reply = send(target.name, payload, **self._options)
         if reply.app_code in UNMATCHED and known:
-            newer, again = self._encode(self._describe(), values, named)
+            newer, again = self._encode(self._describe(stub), values, named)
             may_repeat = target.keeps_keys_unused or not self._options.get("name")
             if may_repeat and (newer.is_query, again) != (stub.is_query, payload):
                 return self._call_by_name(values, named)
@@ -354,7 +360,7 @@ class RemoteMethod:
             return stub.result(reply), reply.index
         except UndescribedField:
             try:
-                return target.reread(self._describe(), self._name, reply), reply.index
+                return target.reread(self._describe(stub), self._name, reply), reply.index
             except errors.RaftcsError as error:  # its outcome is not that of the call
                 raise stub.bad_result(reply) from error
 
@@ -367,12 +373,12 @@ class RemoteMethod:
         reply = await send(target.name, payload, **self._options_for(stub, values, named))
         # Sending it again could put it after a later command, so only the next call benefits.
         if reply.app_code in UNMATCHED and not target.is_declared:
-            target.learn(await self._describe(), self._name)
+            target.learn(await self._describe(stub), self._name)
         try:
             result = stub.result(reply)
         except UndescribedField:
             try:
-                result = target.reread(await self._describe(), self._name, reply)
+                result = target.reread(await self._describe(stub), self._name, reply)
             except errors.RaftcsError as error:
                 raise stub.bad_result(reply) from error
         return (result, reply.index) if with_index else result
@@ -382,8 +388,11 @@ class RemoteMethod:
         stub = self._target.learn(description, self._name)
         return stub, stub.encode(values, named)
 
-    def _describe(self) -> Any:
+    def _describe(self, called: Optional[Stub] = None) -> Any:
+        """After a command, this asks the leader, whose code has given the reply."""
         options = {key: value for key, value in self._options.items() if key in READ_OPTIONS}
+        if called and not called.is_query and _takes_declaration(self._target.client.query):
+            options["_declared"] = _OF_COMMANDS
         return self._target.client.query(self._target.name, DESCRIBE, **options)
 
 

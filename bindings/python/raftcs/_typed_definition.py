@@ -120,13 +120,13 @@ class Method:
         def declare(required: int) -> str:
             arguments = ", ".join(
                 declare_field(checked_name(each.name), hints[each.name], kinds[each.name],
-                              MISSING if each.default is each.empty or i < required
+                              MISSING if each.default is each.empty or i < required and each.default
                               else each.default)
                 for i, each in enumerate(self.parameters.parameters.values()))
             return (f"{self._keyword} {name}({arguments}) -> {ending}"
                     + declare_doc(inspect.getdoc(self.function)))
 
-        self.declare = declare  # without the defaults of the first arguments
+        self.declare = declare  # of the first arguments, it keeps only empty defaults
         self.declaration = declare(0)
 
 

@@ -1,6 +1,7 @@
 // invoke.cpp: `raftcs service describe` and `raftcs invoke`, for typed services.
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -20,6 +21,8 @@
 namespace tools {
 
 namespace {
+
+using namespace std::string_view_literals;
 
 struct Invocation {
   std::string service, method, name, duration_unit;
@@ -197,21 +200,32 @@ int watch_method(const Context& context, const Invocation& call) {
 
 int invoke_method(const Context& context, const Invocation& call) {
   if (call.is_watch) return watch_method(context, call);
-  Session session(context.endpoint_list(), context.timeout_ms);
+  std::optional<Session> session(std::in_place, context.endpoint_list(), context.timeout_ms);
   std::optional<ServiceDescription> description;
   const ServiceMethod* method = nullptr;
   std::string payload;
   try {
-    description = fetch_description(session, call.service, call.fresh, !call.name.empty());
-    method = description->find(call.method);
+    const auto describe = [&] {
+      method = nullptr;
+      description = fetch_description(*session, call.service, call.fresh, !call.name.empty());
+      method = description->find(call.method);
+    };
+    describe();
+    // A command runs the leader's code, which may differ from that of the nearest member.
+    const char* const reads = getenv("RAFTCS_READS");
+    if ((method == nullptr || !method->is_query) && reads != nullptr && reads == "nearest"sv) {
+      session.emplace(context.endpoint_list(), context.timeout_ms,
+                      std::vector<std::string>{"client.reads=leader"});
+      describe();
+    }
     if (method == nullptr) throw no_such_method(call);
     payload = payload_of(call, *method);
   } catch (const Failure& failure) {
     if (call.name.empty() || (method != nullptr && method->is_query)) throw;
-    fail_before_key_lookup(session, call, description, failure);
+    fail_before_key_lookup(*session, call, description, failure);
   }
-  const raftcs::Event reply = method->is_query ? session.query(call.service, payload, call.fresh)
-                                               : session.submit(call.service, payload, call.name);
+  const raftcs::Event reply = method->is_query ? session->query(call.service, payload, call.fresh)
+                                               : session->submit(call.service, payload, call.name);
   expect_reply(context, reply, "invoke " + call.method);
   return print_method_reply(context, *method, reply);
 }

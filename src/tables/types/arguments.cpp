@@ -2,6 +2,7 @@
 #include "tables/types/arguments.hpp"
 
 #include <algorithm>
+#include <span>
 
 #include "tables/types/translation.hpp"
 #include "wire/named_call.hpp"
@@ -86,8 +87,7 @@ Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* 
     if (has_names && names.value() == kNil) continue;
     if (argument == nullptr) {
       const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
-      // A call with names has set this argument itself.
-      if (is_omitted || (!has_names && is_default_of(sent, value))) continue;
+      if (is_omitted || is_default_of(sent, value)) continue;
       return no_such_argument(sent.name);
     }
     RCS_ASSIGN(translated, translate_argument(client.kind, sent.type, argument->type, value));
@@ -213,6 +213,27 @@ std::optional<SentCall> split_call(std::string_view payload) {
   }
   call.values = in.values(count);
   return in->at_end() ? std::optional(std::move(call)) : std::nullopt;
+}
+
+std::string without_unknown_defaults(std::string_view call, const Method& client,
+                                     const std::vector<Field>& service) {
+  In in(call);
+  const size_t count = in.array();
+  in.value();
+  if (count == 0 || !take_names_mark(&in, count - 1)) return std::string(call);
+  std::string payload(call.substr(0, call.size() - in.rest().size()));
+  In names(in.value());
+  const std::string_view values = in.rest();
+  const size_t named = names.array();
+  if (names.failed() || named > client.arguments.size()) return std::string(call);
+  Out out(&payload);
+  out.array(named);
+  for (const Field& sent : std::span(client.arguments).first(named)) {
+    const std::string_view name = names.value(), value = in.value();
+    out.raw(counterpart_of(sent, service) == nullptr && is_default_of(sent, value) ? kNil : name);
+  }
+  out.raw(values);
+  return payload;
 }
 
 std::string with_declaration(std::string_view call, std::string_view declaration) {

@@ -30,6 +30,11 @@ struct SentCall {
 // Nothing: no method would take this call.
 std::optional<SentCall> split_call(std::string_view payload);
 
+// In a call with names, marks the arguments as omitted that have their defaults and that `service`
+// lacks. The values stay, so the call is the same for an idempotency key.
+std::string without_unknown_defaults(std::string_view call, const Method& client,
+                                     const std::vector<Field>& service);
+
 // The same call with the client's declaration of its method, by which read_arguments() adapts it.
 std::string with_declaration(std::string_view call, std::string_view declaration);
 

@@ -22,10 +22,10 @@ FRAGMENTS = '''#include <raftcs_call.h>
 %s
 int main(void) {
   raftcs_client_t* client = connect_for_long("127.0.0.1:7001");
-  raftcs_call_t* call = NULL;
-  int has_failed = raftcs_call_status(begin_call(&call, NULL, "open")) == RAFTCS_OK;
+  raftcs_call_t* call = raftcs_call_prepare(client, "bank", "open");
+  int has_failed = !can_write(client);
   for (int i = 0; i < 2; ++i) {
-    raftcs_set_str(raftcs_call_arguments(begin_call(&call, client, "open")), "name", "cy");
+    has_failed |= begin_opening(call, "cy") != RAFTCS_OK;
     has_failed |= invoke_once(call, "open cy") != RAFTCS_OUTCOME_APPLIED ||
                   raftcs_call_status(call) != RAFTCS_OK;
     raftcs_set_int(raftcs_call_arguments(call), "cents", 5); /* the next request must lack it */
@@ -143,7 +143,8 @@ class CPages(Page):
         self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0]
                    .replace(tables, further + tables).replace('{NULL, NULL}', FURTHER_METHODS))
         fragments = ''.join(blocks(GUIDE, heading, 'c')[0] for heading in (
-            'Keeping a call', 'Arguments and results', 'Errors and retries', 'Settings'))
+            'Keeping a call', 'Without a quorum', 'Arguments and results', 'Errors and retries',
+            'Settings'))
         self.write('ffi.py', self.with_port(blocks(GUIDE, 'From other languages', 'python')[0]))
         said = self.shell("trap 'kill $!; wait' EXIT\n" + blocks(SERVICE, 'A bank', 'sh')[0] +
                           self.client('bank_client', blocks(GUIDE, 'A first call', 'c')[0]) +

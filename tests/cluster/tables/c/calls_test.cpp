@@ -231,6 +231,12 @@ TEST_F(Redeployed, AnArgumentThatIsGoneIsRefusedIfItWasSet) {
             "x1y0");
 }
 
+TEST_F(Redeployed, AnArgumentThatIsGoneMayBeSetToItsEmptyDefault) {
+  raftcs_set_int(arguments(call_), "c", 0);
+  EXPECT_EQ(invoke_under("command m(a: int = 0, b: optional[int] = 7)", {"a"}), "a0");
+  EXPECT_EQ(invoke_under("command m(b: optional[int] = 7, c: int = 5)", {"c"}), "c0");
+}
+
 TEST_F(Redeployed, AnOmittedArgumentThatIsGoneIsRefusedIfItsDefaultIsSet) {
   EXPECT_TRUE(has(invoke_under("command m(a: int = 0)", {"a"}), "there is no argument 'b'"));
 }

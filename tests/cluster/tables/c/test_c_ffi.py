@@ -243,6 +243,30 @@ class PlainFfi(unittest.TestCase):
         self.assertEqual(lib.raftcs_call_is_retriable(call), 0)
         lib.raftcs_call_reset(call)
         self.assertIn(b'prepare a new one', lib.raftcs_call_text(call))
+        self.assertEqual(lib.raftcs_call_begin(call), 0)
+        lib.raftcs_call_invoke(write(call, name='ann', tip=3), None)
+        self.assertEqual(self.result(call), ('ann', 3))
+        self.assertEqual(lib.raftcs_call_begin(call), 0)
+        lib.raftcs_call_invoke(write(call, name='bob'), None)
+        self.assertEqual(self.result(call), ('bob', 0))
+
+    def test_begin_finds_a_service_that_was_missing(self) -> None:
+        call = self.prepare('later', 'kv.incr')
+        lib.raftcs_call_begin(call)
+        self.assert_fails(call, 'NOT_FOUND', 'later')
+        self.assertEqual(lib.raftcs_call_is_retriable(call), 0)
+        self.cluster.must('service', 'create', 'later', 'org.raftcs.kv')
+        self.assertEqual(lib.raftcs_call_begin(call), 0)
+        lib.raftcs_call_invoke(write(call, key=b'n'), None)
+        self.assertEqual(self.result(call)['number'], 1)
+
+    def test_begin_cannot_repair_a_call_without_a_client(self) -> None:
+        self.assertEqual(lib.raftcs_call_begin(Handle()), CONSTANTS['ERR_NO_MEMORY'])
+        call = lib.raftcs_call_prepare(Handle(), b'till', b'put')
+        self.addCleanup(lib.raftcs_call_destroy, call)
+        failure = lib.raftcs_call_status(call)
+        self.assertNotEqual(failure, 0)
+        self.assertEqual(lib.raftcs_call_begin(call), failure)
 
 
 if __name__ == '__main__':

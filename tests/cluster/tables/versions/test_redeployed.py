@@ -58,11 +58,11 @@ class Redeployed(unittest.TestCase):
     def test_a_newer_client_loses_only_defaults(self) -> None:
         for _ in range(2):  # the second time, its calls carry the declaration
             self.assert_refused(self.newer.put, BOB, 2)
-            self.assert_refused(self.newer.put, BOB, 0)
-            self.assert_refused(lambda: self.newer.put(BOB, count=0))
+            self.assertEqual(self.newer.put(BOB, 0), [BOB])
+            self.assertEqual(self.newer.put(BOB, count=0), [BOB])
             self.assert_refused(self.newer.put, NEWER.Item('bob', 2))
             self.assertEqual(self.newer.put(BOB), [BOB])
-        self.assertEqual(self.puts(), ['bob'] * 2)
+        self.assertEqual(self.puts(), ['bob'] * 6)
         nested = {'a': (1, None), 'b': (2, BOB)}
         self.assertEqual(self.newer.echo.options(stale=True)(nested), nested)
         self.shelf.deploy('other_defaults')
@@ -72,6 +72,7 @@ class Redeployed(unittest.TestCase):
         newer = module_of('newer')
         service, bob = self.client.service(newer.Service), newer.Item('bob')
         self.assertEqual(service.echo({'a': (1, bob)}), {'a': (1, bob)})
+        self.assert_refused(service.echo, {}, 1)
         self.shelf.deploy('no_count')
         self.assert_refused(service.put, bob)
         self.assertEqual(self.puts(), [])

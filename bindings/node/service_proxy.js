@@ -12,6 +12,7 @@ const { read, within } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 const DESCRIBE = encode(['$methods']);
+const OF_COMMANDS = Buffer.from('command\0'); // with this declaration, the leader answers DESCRIBE
 const CANCELLED = -204;
 const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
 const UNMATCHED = [Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS]; // no method has run
@@ -201,7 +202,7 @@ function proxyOf(client, openWatch, target, options = {}) {
   let askingLeader;
   const refreshFromLeader = async () => {
     askingLeader ??= fetchMethods(client, service,
-      { timeout: options.timeout, signal: options.signal, declaration: 'command' });
+      { timeout: options.timeout, signal: options.signal, declaration: OF_COMMANDS });
     try {
       return methods = await askingLeader;
     } finally {

@@ -12,6 +12,7 @@ const { read, within } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 const DESCRIBE = encode(['$methods']);
+const OF_COMMANDS = Buffer.from('command\0'); // with this declaration, the leader answers DESCRIBE
 const CANCELLED = -204;
 const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
 const UNMATCHED = [Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS]; // no method has run
@@ -192,9 +193,20 @@ function proxyOf(client, openWatch, target, options = {}) {
   const refresh = async () => {
     fetching ??= fetchMethods(client, service, queryOptions);
     try {
-      methods = await fetching;
+      return methods = await fetching;
     } finally {
       fetching = undefined;
+    }
+  };
+  // A command runs the leader's code, and queries may go to a member with other code.
+  let askingLeader;
+  const refreshFromLeader = async () => {
+    askingLeader ??= fetchMethods(client, service,
+      { timeout: options.timeout, signal: options.signal, declaration: OF_COMMANDS });
+    try {
+      return methods = await askingLeader;
+    } finally {
+      askingLeader = undefined;
     }
   };
   const declaredOptions = new Map(); // by method
@@ -222,8 +234,9 @@ function proxyOf(client, openWatch, target, options = {}) {
       return decode(method, reply, { keepsUnknown: true, isExact: method.applies_defaults });
     } catch (error) {
       if (reply.appCode !== 0 && !UNMATCHED.includes(reply.appCode)) throw error;
-      await refresh().catch(() => { throw error; }); // only that error has the call's outcome
-      return decode(methods.get(name) ?? method, reply, { keepsUnknown: true });
+      const newer = await (method.kind === 'command' ? refreshFromLeader() : refresh())
+        .catch(() => { throw error; }); // only that error has the call's outcome
+      return decode(newer.get(name) ?? method, reply, { keepsUnknown: true });
     }
   };
   const open = (payload, others) => openWatch(service, payload, { ...queryOptions, ...others });

@@ -14,7 +14,7 @@ install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev
 install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/raftcs_msgpack.hpp
   bindings/cpp/raftcs_queue.hpp bindings/cpp/raftcs_proxy.hpp bindings/cpp/raftcs_test_cluster.hpp
   bindings/cpp/raftcs_harness.hpp bindings/cpp/raftcs_live_query.hpp
-  bindings/cpp/raftcs_typed_reply.hpp
+  bindings/cpp/raftcs_typed_reply.hpp bindings/cpp/raftcs_table_watch.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 include(${CMAKE_CURRENT_LIST_DIR}/RaftcsManual.cmake)
 # The Go module, for a `replace` directive. raftcs.pc names the directory as `godir`.

@@ -54,8 +54,6 @@
 extern "C" {
 #endif
 
-typedef struct raftcs_value raftcs_value_t;
-
 /* What a place holds. A value type has the kind of its basic type: a timestamp is a string. */
 enum raftcs_kind {
   RAFTCS_KIND_ABSENT = 0, /* a row or entry that does not exist, or a field that is not set */

@@ -784,6 +784,7 @@ class Server {
     return info;
   }
   raftcs_server_t* handle() const noexcept { return handle_.get(); }
+  Pump& pump() const noexcept { return *pump_; }
 
  private:
   Pump* pump_;

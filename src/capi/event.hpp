@@ -37,6 +37,12 @@ class Origin {
   std::shared_ptr<Origin> next_listed_;
 };
 
+// What only one kind of event has.
+class EventDetails {
+ public:
+  virtual ~EventDetails() = default;
+};
+
 // Tell each origin of its events; given() once, as they have none any more then.
 void tell_taken(raftcs_event* const* events, size_t count);
 void tell_given(raftcs_event* const* events, size_t count);
@@ -58,6 +64,7 @@ struct raftcs_event : raftcs::capi::Handle<0x746e657665736372> {  // "rcsevent"
   std::string text;
   std::shared_ptr<raftcs::capi::Origin> origin;
   std::shared_ptr<raftcs::capi::Origin> holder;  // a taken push: who must hear of its destruction
+  std::unique_ptr<raftcs::capi::EventDetails> details;
   raftcs_event* next = nullptr;  // of its list
 };
 

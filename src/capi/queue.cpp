@@ -94,6 +94,14 @@ size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
   return count;
 }
 
+void Queue::remove_events_of(const Origin* origin) {
+  const std::lock_guard hold(lock_);
+  for (size_t count = events_.size(); count > 0; --count)
+    if (auto event = events_.take_first(); event->origin.get() != origin)
+      events_.add(std::move(event));
+  if (events_.empty()) reset_readable();
+}
+
 // This runs under the lock, so no other thread can finish a later push first. Returns false if
 // memory is short.
 bool Queue::hold_if_push(raftcs_event* event) const {

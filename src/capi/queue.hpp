@@ -36,6 +36,7 @@ class Queue {
 
   // Takes up to `cap` events, waiting for the first: timeout_ms 0 not at all, negative for ever.
   size_t take(int64_t timeout_ms, raftcs_event** out, size_t cap);
+  void remove_events_of(const Origin* origin);  // which is not told
   void interrupt();
   Result<int> open_fd(int32_t kind);
   void set_wakeup(raftcs_wakeup_fn wakeup, uint64_t user_data);

@@ -24,6 +24,7 @@
 #include "capi/guard.hpp"
 #include "capi/io_threads.hpp"
 #include "capi/queue.hpp"
+#include "capi/server_changes.hpp"
 #include "capi/server_peers.hpp"
 #include "capi/server_program.hpp"
 #include "config/paths.hpp"
@@ -109,6 +110,7 @@ class ServerCore final : public server::Observer {
     try {
       status = make(&server, &info);
       if (server) reads = server->direct_reads();
+      if (server) changes_.attach(server.get());
     } catch (const std::bad_alloc&) {
       lacks = RAFTCS_ERR_NO_MEMORY;
     } catch (const std::system_error&) {
@@ -118,6 +120,7 @@ class ServerCore final : public server::Observer {
     }
     const bool failed = lacks != RAFTCS_OK || !status.is_ok();
     if (failed && server) {  // a start that failed has no CLOSED
+      changes_.detach();
       closed_ = true;
       server.reset();
       closed_ = false;
@@ -202,6 +205,15 @@ class ServerCore final : public server::Observer {
     return RAFTCS_OK;
   }
 
+  raftcs_status_t watch_tables(server::ChangeFilter filter, uint64_t tag) {
+    if (is_witness_) return RAFTCS_ERR_UNSUPPORTED;
+    if (!queue_) return RAFTCS_ERR_BAD_STATE;
+    if (const std::lock_guard hold(lock_); state_ == State::stopping) return RAFTCS_ERR_CLOSED;
+    return changes_.watch(std::move(filter), tag);
+  }
+
+  raftcs_status_t unwatch_tables(uint64_t tag) { return changes_.unwatch(tag); }
+
   raftcs_status_t direct_reads(DirectReader* out) {
     std::lock_guard hold(lock_);
     if (state_ == State::idle || state_ == State::starting) return RAFTCS_ERR_BAD_STATE;
@@ -267,6 +279,7 @@ class ServerCore final : public server::Observer {
       start_ended_.wait(hold, [&] { return state_ != State::starting; });
     }
     stop();
+    changes_.detach();
     std::shared_ptr<server::LocalQueries> reads;
     std::unique_ptr<server::Server> server;
     {
@@ -455,6 +468,7 @@ class ServerCore final : public server::Observer {
   uint64_t admin_calls_ = 0;
   std::string client_address_;  // lent to callers; set once, by the start that succeeds
   std::string peer_address_;
+  ServerChanges changes_{queue_};
   std::mutex leadership_lock_;
   bool watches_leadership_ = false;
   Term leading_term_, reported_term_;  // 0: not leading
@@ -636,6 +650,29 @@ raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t* server) {
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(server)) return bad;
     return server->core->watch_leadership();
+  });
+}
+
+raftcs_status_t raftcs_server_watch_tables(raftcs_server_t* server, const char* service,
+                                           const char* const* tables, uint64_t tag) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (!service || !*service || (tables && !*tables)) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
+    raftcs::server::ChangeFilter filter{service};
+    if (tables) filter.tables.emplace();
+    for (; tables && *tables; ++tables) filter.tables->emplace_back(*tables);
+    auto core = server->core;  // another thread may destroy the handle while this one waits
+    return core->watch_tables(std::move(filter), tag);
+  });
+}
+
+raftcs_status_t raftcs_server_unwatch_tables(raftcs_server_t* server, uint64_t tag) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
+    auto core = server->core;  // another thread may destroy the handle while this one waits
+    return core->unwatch_tables(tag);
   });
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "server/real_server.hpp"
+#include "server/tables/change_watches.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::server {
@@ -256,6 +257,7 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
     const bool is_awaited = effects.awaits_applied;
     carry_out(std::move(effects));
     if (!runs_services_) break;
+    node_->report_changes();
     divert_to_scan(&jobs);
     has_applied = !jobs.empty() && !finished_ && apply_in_loop(&jobs, is_awaited);
     post_apply(std::move(jobs), is_awaited);
@@ -264,6 +266,24 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
   if (monitor_ && now >= monitor_->next()) monitor_->publish(collect_facts(now));
   iterations_.add(sys::mono_now() - begun, now);
   return wakes_readers;
+}
+
+void RealServer::watch_tables(std::shared_ptr<ChangeReader> reader, const ChangeFilter& filter) {
+  {
+    const std::lock_guard lock(turn_mutex_);
+    node_->watch_tables(std::move(reader), filter);
+  }
+  wake();
+}
+
+void RealServer::unwatch_tables(const ChangeReader* reader) {
+  const std::lock_guard lock(turn_mutex_);
+  node_->unwatch_tables(reader);
+}
+
+bool RealServer::is_deterministic(const std::string& service) {
+  const std::lock_guard lock(turn_mutex_);
+  return node_->named_service(service).kind == NamedService::Kind::deterministic;
 }
 
 Facts RealServer::collect_facts(Mono now) {

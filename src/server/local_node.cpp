@@ -1,4 +1,5 @@
-// local_node.cpp: the node's side of queries on callers' threads (query_board.hpp).
+// local_node.cpp: the node's side of queries on callers' threads (query_board.hpp), and of the
+// program's watches of tables (change_watches.hpp).
 #include "base/mutant.hpp"
 #include "server/node_impl.hpp"
 #include "server/reads/local_view.hpp"
@@ -165,6 +166,37 @@ void Node::update_view(LocalView* view) const {
   const bool is_current = view->is_serving && node.applied >= node.raft.commit_index();
   view->linearizable_until = is_current ? node.raft.lease().renew_at : Mono();
   view->applied_time = node.applied_time;
+}
+
+NamedService Node::Impl::named_service(const std::string& name) const {
+  using Kind = NamedService::Kind;
+  if (status_for_reads(node_) != RAFTCS_OK) return {Kind::unreadable};
+  const auto found = node_.services.find(name);
+  if (found == node_.services.end())
+    return {knows_services(node_) ? Kind::missing : Kind::not_known};
+  const ServiceNum num = found->second.num;
+  if (!found->second.tables) return {Kind::deterministic, num};
+  const TableService* hosted = services_.table_services.find(num);
+  if (hosted != nullptr && hosted->is_importing()) return {Kind::missing};
+  if (hosted == nullptr || hosted->is_loading()) return {Kind::unreadable};
+  NamedService service{Kind::tables, num, hosted->applied().get()};
+  if (const MemberCode::Code& code = hosted->member_code().running())
+    service.code = {code, &code->definition};
+  return service;
+}
+
+NamedService Node::named_service(const std::string& name) const {
+  return impl_->named_service(name);
+}
+
+void Node::watch_tables(std::shared_ptr<ChangeReader> reader, const ChangeFilter& filter) {
+  impl_->change_watches_.add(std::move(reader), filter, impl_->node_.raft.commit_index());
+}
+
+void Node::unwatch_tables(const ChangeReader* reader) { impl_->change_watches_.remove(reader); }
+
+void Node::report_changes() {
+  if (!impl_->change_watches_.empty()) impl_->change_watches_.report(impl_->node_.applied);
 }
 
 SessionNum Node::session_of(const Uuid& id) {

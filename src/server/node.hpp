@@ -27,8 +27,11 @@
 
 namespace raftcs::server {
 
+class ChangeReader;
+struct ChangeFilter;
 struct LocalNews;
 struct LocalView;
+struct NamedService;
 
 class Node {
  public:
@@ -67,6 +70,12 @@ class Node {
   void local_news(const LocalNews& news, Mono now);
   void update_view(LocalView* view) const;
   SessionNum session_of(const Uuid& id);  // 0: unknown
+
+  // Changes of tables, for the embedding program (local_node.cpp). Report after updating the view.
+  void watch_tables(std::shared_ptr<ChangeReader> reader, const ChangeFilter& filter);
+  void unwatch_tables(const ChangeReader* reader);
+  void report_changes();
+  NamedService named_service(const std::string& name) const;
 
   NodeEffects take_effects(Mono now);
   Mono next_deadline() const;

@@ -78,6 +78,10 @@ class RealServer final : public Server {
   }
   std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
   std::shared_ptr<LocalQueries> direct_reads() const override;
+  void watch_tables(std::shared_ptr<ChangeReader> reader, const ChangeFilter& filter) override;
+  void unwatch_tables(const ChangeReader* reader) override;
+  bool is_deterministic(const std::string& service) override;
+  void wake() override { outbox_.wake(); }
   Status reload() override;
   void admin(const std::string& verb, const std::string& args,
              std::function<void(AdminResult)> done) override {

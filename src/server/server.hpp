@@ -25,7 +25,9 @@ namespace raftcs::server {
 // Accompanies NOT_LEADER when a local admin call did nothing because its verb needs the leader.
 constexpr char kNeedsLeaderJson[] = R"({"needs_leader":true})";
 
+class ChangeReader;
 class LocalQueries;
+struct ChangeFilter;
 
 class Observer {
  public:
@@ -50,6 +52,11 @@ class Server {
   // The same, for LocalQueries::read. Hold it during the call, and the observer even longer: a read
   // keeps its instance alive. Null if the program has registered no type that can be read.
   virtual std::shared_ptr<LocalQueries> direct_reads() const = 0;
+  // These three wait for the current iteration of the event loop, which calls the reader.
+  virtual void watch_tables(std::shared_ptr<ChangeReader> reader, const ChangeFilter& filter) = 0;
+  virtual void unwatch_tables(const ChangeReader* reader) = 0;
+  virtual bool is_deterministic(const std::string& service) = 0;  // false if it is not known yet
+  virtual void wake() = 0;                                        // causes an iteration
   // Reads keys and the allow list again, as reload_security() does. One call at a time.
   virtual Status reload() = 0;
   virtual void admin(const std::string& verb, const std::string& args_json,

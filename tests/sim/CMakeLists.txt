@@ -9,7 +9,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     plugin_reference.cpp oracles.cpp oracles_elections.cpp oracles_members.cpp oracles_durable.cpp
     oracles_answers.cpp oracles_end.cpp oracles_liveness.cpp sim_marks.cpp sim_profile.cpp
     sim_bounds.cpp sim_loads.cpp sim_islands.cpp sim_replay.cpp sim_shrink.cpp session_model.cpp
-    chain_export.cpp chain_jobs.cpp index_oracle.cpp sim_watches.cpp sim_feed.cpp
+    chain_export.cpp chain_jobs.cpp index_oracle.cpp sim_watches.cpp sim_feed.cpp sim_changes.cpp
     session_model_tables.cpp chain_service.cpp table_oracle.cpp sim_tables.cpp sim_table_workers.cpp
     sim_table_pressure.cpp sim_deployments.cpp session_model_cache.cpp sim_access.cpp
     sim_shared_client.cpp sim_time.cpp sim_leases.cpp sim_priorities.cpp sim_reads.cpp

@@ -226,6 +226,7 @@ void Cluster::drive(SimNode& n) {
   if (p_.direct_reads) direct_reads_.begin_iteration(n);
   server::NodeEffects e = n.node->take_effects(local);
   if (p_.direct_reads) direct_reads_.publish(n);
+  if (p_.tables > 0) tables_.changes().report(n);
   note_lease(n);
   n.take_jobs(&e);
   if (p_.churn && faulty_) leave_alone_with_a_change(n);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "sim/sim_changes.hpp"
 #include "sim/sim_feed.hpp"
 #include "sim/sim_node.hpp"
 #include "sim/sim_watches.hpp"
@@ -42,11 +43,15 @@ class SimTables {
 
   // Workers (sim_table_workers.cpp).
   void take_jobs(SimNode& n);
-  void process_ended(const SimNode& n) { hosts_.erase(n.id); }
+  void process_ended(const SimNode& n) {
+    hosts_.erase(n.id);
+    changes_.process_ended(n);
+  }
 
   ChainWorld& world() { return world_; }
   SimWatches& watches() { return watches_; }
   SimFeed& feed() { return feed_; }
+  SimChanges& changes() { return changes_; }
 
  private:
   struct Worker {
@@ -99,6 +104,7 @@ class SimTables {
   TableOracle oracle_;
   SimWatches watches_{cluster_, oracle_, world_.random};
   SimFeed feed_{cluster_, oracle_, world_};
+  SimChanges changes_{cluster_};
   std::map<NodeId, Host> hosts_;
   std::map<NodeId, Machine> machines_;
   Packaging packaging_ = Packaging::one_file;

@@ -164,6 +164,7 @@ class Cluster {
   friend class SwappedDisks;
   friend class SimWatches;
   friend class SimFeed;
+  friend class SimChanges;
   friend class TablePressure;
   friend class ScriptedClients;
   friend class SharedClient;

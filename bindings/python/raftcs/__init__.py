@@ -27,6 +27,8 @@ from ._live_query import Watch as Watch
 from ._table import Table
 from ._table_records import renamed
 from ._table_values import Float32, Format
+from ._table_watch import TableChanges as TableChanges
+from ._table_watch import TableWatch as TableWatch
 from ._test_cluster import TestCluster
 from ._typed_definition import Refused, command, query, service
 from ._typed_definition import task as task

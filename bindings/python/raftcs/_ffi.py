@@ -77,6 +77,7 @@ EVENT_LOG = 9
 EVENT_CLOSED = 10
 EVENT_REQUESTS_GONE = 11
 EVENT_LEADERSHIP = 12
+EVENT_TABLES_CHANGED = 13
 
 # enum raftcs_queue_flags
 QUEUE_GIVEN_WHEN_DESTROYED = 1
@@ -438,6 +439,12 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, c_void_p, POINTER(c_void_p),)),
     "raftcs_server_watch_leadership":
         (c_int32, (c_void_p,)),
+    "raftcs_server_watch_tables":
+        (c_int32, (c_void_p, c_char_p, POINTER(c_char_p), c_uint64,)),
+    "raftcs_server_unwatch_tables":
+        (c_int32, (c_void_p, c_uint64,)),
+    "raftcs_event_keys":
+        (c_void_p, (c_void_p, c_char_p,)),
     "raftcs_server_admin_wait":
         (c_int32, (c_void_p, c_char_p, c_char_p, POINTER(c_void_p),)),
     "raftcs_server_read":
@@ -592,6 +599,9 @@ class Api:
     raftcs_server_client: Callable[..., int]
     raftcs_server_configure_client: Callable[..., int]
     raftcs_server_watch_leadership: Callable[..., int]
+    raftcs_server_watch_tables: Callable[..., int]
+    raftcs_server_unwatch_tables: Callable[..., int]
+    raftcs_event_keys: Callable[..., Optional[int]]
     raftcs_server_admin_wait: Callable[..., int]
     raftcs_server_read: Callable[..., int]
     raftcs_server_read_barrier: Callable[..., int]

@@ -15,7 +15,7 @@ import sys
 import threading
 import weakref
 from collections import deque
-from ctypes import byref, c_void_p, sizeof
+from ctypes import byref, c_char_p, c_void_p, sizeof
 from types import TracebackType
 from typing import (TYPE_CHECKING, Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional,
                     Sequence, Type, Union)
@@ -25,6 +25,7 @@ from ._base import document_of, json_text
 from ._events import Event, Life, Mailbox, Queue, milliseconds, sweep
 from ._leadership import LeaderFunction, Leadership
 from ._library import api, c_text, text
+from ._table_watch import TableChanges, TableWatch
 from ._typed_program import Program
 from .client import Client
 from .config import Config, Settings, raise_error
@@ -91,6 +92,7 @@ class Server:
         self._finalizer.atexit = False
         self._events: Deque[Event] = deque(maxlen=EVENTS_KEPT)
         self._replies: Dict[int, Optional[Event]] = {}
+        self._table_watches: Dict[int, TableWatch] = {}
         self._tags = itertools.count(1)
         self._mail = Mailbox(self._queue, self._on_event)
         self._started = False
@@ -169,6 +171,32 @@ class Server:
         self._mail.between_events(add)
         return function
 
+    def watch_tables(self, service: str, tables: Optional[Sequence[str]] = None) -> TableWatch:
+        """The changes that this node applies to these tables, or to all of the service. It needs
+        no leader, and may be called before start(). The first item says that anything may have
+        changed."""
+        if api.raftcs_server_watch_tables is None:
+            raise errors.make(_ffi.ERR_UNSUPPORTED, "watch_tables needs libraftcs 0.11; upgrade "
+                              "the library", _ffi.OUTCOME_NONE)
+        if isinstance(tables, str):
+            raise TypeError(f"tables must be a list of names; write [{tables!r}]")
+        names = None if tables is None else (c_char_p * (len(tables) + 1))(
+            *(c_text("table", name.encode()) for name in tables))
+        tag = next(self._tags)
+
+        def unwatch() -> None:
+            if self._table_watches.pop(tag, None) and self._life.handle:
+                api.raftcs_server_unwatch_tables(self._life.handle, tag)
+
+        watch = self._table_watches[tag] = TableWatch(self._mail, self._life, unwatch)
+        try:
+            errors.check(api.raftcs_server_watch_tables(
+                self._handle(), c_text("service", service.encode()), names, tag))
+        except BaseException:
+            unwatch()
+            raise
+        return watch
+
     def _watch(self) -> None:
         self._mail.wait(lambda: self._life.closed or self._watcher is None)
         self._mail.between_events(self._leadership.stopped)
@@ -234,6 +262,8 @@ class Server:
             client.close()
         if self._started and api.raftcs_server_stop(self._life.handle) != _ffi.ERR_FORKED:
             self._mail.wait(lambda: self._life.closed, timeout)
+        for watch in list(self._table_watches.values()):
+            watch.close()
         self._stop_watching()
         self._finalizer.detach()
         self._life.end()
@@ -254,6 +284,9 @@ class Server:
                 self._leadership.started(event.op_id)
             else:
                 self._leadership.stopped()
+        elif event.kind == _ffi.EVENT_TABLES_CHANGED:
+            if watch := self._table_watches.get(event.tag):
+                watch._next = TableChanges(event, self._queue.keep())
         elif event.kind != _ffi.EVENT_CLOSED:
             self._events.append(event)
 

@@ -63,6 +63,7 @@ pub const EVENT_LOG: i32 = 9;
 pub const EVENT_CLOSED: i32 = 10;
 pub const EVENT_REQUESTS_GONE: i32 = 11;
 pub const EVENT_LEADERSHIP: i32 = 12;
+pub const EVENT_TABLES_CHANGED: i32 = 13;
 pub const QUEUE_GIVEN_WHEN_DESTROYED: i32 = 1;
 pub const QUEUE_BUFFERS_PUSHES: i32 = 2;
 pub const FD_DEFAULT: i32 = 0;
@@ -428,6 +429,14 @@ extern "C" {
         _: *mut *mut c_void,
     ) -> i32;
     pub fn raftcs_server_watch_leadership(_: *mut c_void) -> i32;
+    pub fn raftcs_server_watch_tables(
+        _: *mut c_void,
+        _: *const c_char,
+        _: *const *const c_char,
+        _: u64,
+    ) -> i32;
+    pub fn raftcs_server_unwatch_tables(_: *mut c_void, _: u64) -> i32;
+    pub fn raftcs_event_keys(_: *mut c_void, _: *const c_char) -> *mut c_void;
     pub fn raftcs_server_admin_wait(
         _: *mut c_void,
         _: *const c_char,

@@ -2,12 +2,14 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdlib>
 #include <deque>
 #include <iostream>
 #include <mutex>
 #include <raftcs_proxy.hpp>
 #include <raftcs_service.hpp>
 #include <raftcs_table_service.hpp>
+#include <raftcs_table_watch.hpp>
 #include <sstream>
 #include <thread>
 
@@ -209,6 +211,12 @@ int main(int, char** argv) {
                       pump);
   node.register_sm(std::string_view(argv[6]) == "tables" ? raftcs::service_type<Tables>()
                                                          : raftcs::service_type<Deterministic>());
+  std::optional<raftcs::TableWatch> watch;
+  const char* const watches = std::getenv("WATCH_TABLES");
+  if (watches != nullptr && std::string_view(watches) == "1")
+    watch.emplace(node, "map", [](const raftcs::TableChanges& changes) {
+      if (!changes.everything()) changes.keys<std::string>("items");
+    });
   raftcs::Client client = node.start().client();
   const Map map(client), stale = map.with({.stale = true});
   const Map patient = map.with({.timeout = raftcs::Milliseconds{kCheckTimeoutMs}, .stale = true});

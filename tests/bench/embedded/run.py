@@ -9,6 +9,7 @@ DIR must be on a real disk. Single runs are recorded in DIR/runs.jsonl. The vari
   PARTS             small large (the default); large-failover adds a kill to the large part
   ROWS              of the small part: put1 put64 put1024 futures stale get1 get64 failover
   LEASE_MS          the leader lease of raftcs in C++, in the small part (0: off)
+  WATCH_TABLES      1: each node of c++-tables reads the keys of its change events
   RUN_SECONDS       length of a run of puts in the small part (1.5)
   LARGE_SECONDS     least length of the large part's load (5). A snapshot is requested only if
                     none has come 4.5 s before its end, so a long run shows the defaults alone

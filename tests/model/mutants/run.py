@@ -94,6 +94,7 @@ FOCUS = {
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',
     **dict.fromkeys(('T32', 'T33'), 'tables=1 feed=1 quota_bytes=0'),
+    'T34': 'tables=1',
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
@@ -323,6 +324,8 @@ MUTANTS = [
            [('unit_tables', 'Feed.*')], ''),
     Mutant('T33', "a row's second change replaces its saved value",
            [('unit_table_store', 'LongRead.*')], ''),
+    Mutant('T34', 'a watch of tables continues to list keys after an overflow or a new schema',
+           [('unit_server', 'ChangeWatchesTest.*')], ''),
     Mutant('T32-id', 'a new leader keeps the id of a change feed',
            [('unit_server', 'FeedRenewalTest.*PutBack*')], '',
            'no fault there takes back a committed transaction'),

@@ -5,7 +5,7 @@ if(TARGET GTest::gtest_main)
                  ${here}/tasks_test.cpp
                  ${here}/programs_test.cpp ${here}/sequences_test.cpp ${here}/sets_test.cpp
                  ${here}/values_test.cpp ${here}/indexes_test.cpp ${here}/watches_test.cpp
-                 ${here}/large_replies_test.cpp)
+                 ${here}/large_replies_test.cpp ${here}/changes_test.cpp)
   target_link_libraries(tables_c PRIVATE raftcs GTest::gtest_main Threads::Threads)
   target_compile_definitions(tables_c PRIVATE IDIOMS_FILE="${here}/../idioms.txt")
   rcs_unity(tables_c)

@@ -2,6 +2,7 @@
 rcs_tables_test(python/python_indexes)
 rcs_tables_test(python/python_constants)
 rcs_tables_test(python/python_watches)
+rcs_tables_test(python/table_changes)
 rcs_tables_test(python/python_breakpoint)
 rcs_tables_test(languages/jobs python)
 set_property(TEST tables_jobs_python APPEND PROPERTY LABELS full)

@@ -564,31 +564,20 @@ RAFTCS_API raftcs_status_t raftcs_server_configure_client(raftcs_server_t *serve
 /* Enables LEADERSHIP events in the server's queue, before or after start. A server that already
  * leads reports that at once. This is not a lock: a deposed leader learns of it late. */
 RAFTCS_API raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t *server);
-
 /* [waits] Enables TABLES_CHANGED events with this tag in the server's queue, before or after start.
- * `tables` ends with NULL, or is NULL for all tables; former names work too. Neither the service
- * nor a table need exist yet. After an event, a stale query of this server sees at least its index.
- *
- * The first event comes once the local replica can be read, and has app_code 1. So has the event
- * after an installed snapshot, after a change of the service, its schema or its code, and after
- * more than 1 MiB of keys. A watch has at most one event in the queue, and merges later changes
- * into the next one.
- *
- * UNSUPPORTED: the server is a witness, or the service is deterministic. If that turns out later,
- * an event has this status, and the watch continues to follow the name. ALREADY_EXISTS: another
- * watch has the tag. BAD_STATE: the server has no queue. CLOSED: it has been stopped. */
+ * `tables` ends with NULL, or is NULL for all. The service need not exist yet. A stale query of
+ * this server sees at least an event's index. The first event has app_code 1; embedding.md lists
+ * its other causes. UNSUPPORTED: a witness, or a deterministic service; an event has that status if
+ * it turns out later. ALREADY_EXISTS: a watch has this tag. BAD_STATE: there is no queue. */
 RAFTCS_API raftcs_status_t raftcs_server_watch_tables(raftcs_server_t *server, const char *service,
                                                       const char *const *tables, uint64_t tag);
 /* [waits] Ends a watch, and removes its event from the queue. NOT_FOUND: no watch has the tag. */
 RAFTCS_API raftcs_status_t raftcs_server_unwatch_tables(raftcs_server_t *server, uint64_t tag);
 typedef struct raftcs_value raftcs_value_t; /* see raftcs_value.h */
-/* [serial] The keys of the table's rows that were written or erased: a read-only list in the order
- * of the table, without duplicates, which lives as long as the event. It is empty for a table that
- * does not exist yet. Its raftcs_value_status is BAD_STATE if the event has app_code 1, and
- * INVALID_ARGUMENT if the watch does not include the table. NULL: the event is of another kind, or
- * memory has run out. */
+/* [serial] The keys of the table's written or erased rows: a sorted, read-only list that lives as
+ * long as the event. Its raftcs_value_status is BAD_STATE if app_code is 1, and INVALID_ARGUMENT if
+ * the watch does not include the table. NULL: another kind of event, or no memory. */
 RAFTCS_API raftcs_value_t *raftcs_event_keys(raftcs_event_t *event, const char *table);
-
 /* [waits] As raftcs_server_admin, but returns the event and needs no queue. */
 RAFTCS_API raftcs_status_t raftcs_server_admin_wait(raftcs_server_t *server, const char *verb,
                                                     const char *args_json,

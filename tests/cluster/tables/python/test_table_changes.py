@@ -1,10 +1,12 @@
 """The change events of embedded nodes, through Server.watch_tables."""
+import os
 import tempfile
 import unittest
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from pathlib import Path
+from unittest import mock
 
 from rig.table_cluster import program, raftcs, support
 
@@ -216,6 +218,8 @@ class TableChanges(unittest.TestCase):
                     return self.stock['tea']
             '''))
         plugin.chmod(0o755)
+        path = os.path.dirname(support.CLI) + os.pathsep + os.environ['PATH']
+        self.enterContext(mock.patch.dict(os.environ, PATH=path))  # for raftcs-plugin-host
         cluster = self.enterContext(
             raftcs.TestCluster(1, settings={**PATIENT, 'server.plugins': plugins}))
         shop = cluster.client().service('shop')

@@ -178,7 +178,10 @@ enum raftcs_event_kind {
     RAFTCS_EVENT_REQUESTS_GONE = 11,
     /* A server started (app_code 1) or stopped (app_code 0) leading; op_id is the term. The two
      * alternate, and a stop precedes CLOSED. Only after raftcs_server_watch_leadership. */
-    RAFTCS_EVENT_LEADERSHIP = 12
+    RAFTCS_EVENT_LEADERSHIP = 12,
+    /* A server has applied changes to watched tables, up to index; tag is the watch's. app_code 0:
+     * raftcs_event_keys lists them. 1: anything may have changed. */
+    RAFTCS_EVENT_TABLES_CHANGED = 13
 };
 
 enum raftcs_queue_flags {
@@ -565,6 +568,20 @@ RAFTCS_API raftcs_status_t raftcs_server_configure_client(raftcs_server_t *serve
 /* Enables LEADERSHIP events in the server's queue, before or after start. A server that already
  * leads reports that at once. This is not a lock: a deposed leader learns of it late. */
 RAFTCS_API raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t *server);
+/* [waits] Enables TABLES_CHANGED events with this tag in the server's queue, before or after start.
+ * `tables` ends with NULL, or is NULL for all. The service need not exist yet. A stale query of
+ * this server sees at least an event's index. The first event has app_code 1; embedding.md lists
+ * its other causes. UNSUPPORTED: a witness, or a deterministic service; an event has that status if
+ * it turns out later. ALREADY_EXISTS: a watch has this tag. BAD_STATE: there is no queue. */
+RAFTCS_API raftcs_status_t raftcs_server_watch_tables(raftcs_server_t *server, const char *service,
+                                                      const char *const *tables, uint64_t tag);
+/* [waits] Ends a watch, and removes its event from the queue. NOT_FOUND: no watch has the tag. */
+RAFTCS_API raftcs_status_t raftcs_server_unwatch_tables(raftcs_server_t *server, uint64_t tag);
+typedef struct raftcs_value raftcs_value_t; /* see raftcs_value.h */
+/* [serial] The keys of the table's written or erased rows: a sorted, read-only list that lives as
+ * long as the event. Its raftcs_value_status is BAD_STATE if app_code is 1, and INVALID_ARGUMENT if
+ * the watch does not include the table. NULL: another kind of event, or no memory. */
+RAFTCS_API raftcs_value_t *raftcs_event_keys(raftcs_event_t *event, const char *table);
 /* [waits] As raftcs_server_admin, but returns the event and needs no queue. */
 RAFTCS_API raftcs_status_t raftcs_server_admin_wait(raftcs_server_t *server, const char *verb,
                                                     const char *args_json,

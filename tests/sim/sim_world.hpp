@@ -166,6 +166,7 @@ class Cluster {
   friend class SwappedDisks;
   friend class SimWatches;
   friend class SimFeed;
+  friend class SimChanges;
   friend class TablePressure;
   friend class ScriptedClients;
   friend class SharedClient;

@@ -15,6 +15,7 @@
 #include <new>
 
 #include "capi/guard.hpp"
+#include "client/runtime.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::capi {
@@ -70,6 +71,11 @@ void Queue::pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t co
 size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
   tell_asked();
   std::unique_lock hold(lock_);
+  if (events_.empty()) {
+    hold.unlock();
+    client::Runtime::callbacks_end();
+    hold.lock();
+  }
   if (timeout_ms != 0 && !wait(hold, timeout_ms)) return 0;
   // A lost session ends a batch. What is acknowledged is of the session whose request was taken
   // last (Account::ack), and whoever has not looked at the loss yet means the old one.
@@ -265,6 +271,7 @@ raftcs_status_t raftcs_queue_next_batch(raftcs_queue_t* queue, int64_t timeout_m
     if (timeout_ms != 0 && raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
     auto keep = queue->queue;  // destroyed by another thread while this one sleeps: no harm
     *out_count = keep->take(timeout_ms, out_events, cap);
+    if (*out_count > 0) raftcs::client::Runtime::callbacks_begin();
     return RAFTCS_OK;
   });
 }

@@ -30,6 +30,7 @@ struct QueuedCall {
   PushId up_to;
 
   bool is_command() const { return kind == Kind::call && call.kind == Engine::Call::Kind::submit; }
+  bool is_query() const { return kind == Kind::call && call.kind == Engine::Call::Kind::query; }
   EventKind end_kind() const {
     using Operation = Engine::Call::Kind;
     return call.kind == Operation::submit  ? EventKind::reply

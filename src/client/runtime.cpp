@@ -38,6 +38,10 @@ namespace {
 constexpr uint64_t kFrameBytesMax = uint64_t{1} << 30;  // servers say less in their welcome
 constexpr DurationNs kMemoryWaitNs = kNsPerMs;  // before memory is asked for again
 
+// What a thread of the program does between two visits to its queue.
+enum class Pump : uint8_t { idle, runs_callbacks, has_unsent_queries };
+thread_local Pump this_pump = Pump::idle;
+
 // The thread's part. The thread holds a share, so that it may outlive the last Runtime when
 // that one is let go on the thread itself.
 class Loop : public std::enable_shared_from_this<Loop> {
@@ -74,16 +78,28 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   void post(QueuedCall&& call) {
     std::unique_lock hold(inbox_lock_);
+    const bool may_wait = this_pump != Pump::idle && call.is_query();
     enqueue(std::move(call));
-    if (!returns_.are_enough(inbox_.size()) || !std::exchange(sleeping_, false)) return;
+    if (!may_wait) query_returns_.hurry();
+    if (may_wait && !has_enough_calls()) this_pump = Pump::has_unsent_queries;
+    if (!has_enough_calls() || !std::exchange(sleeping_, false)) return;
     const auto self = shared_from_this();  // whoever gets the reply may destroy the client
     hold.unlock();  // first, because the woken thread often preempts this one and needs the lock
+    links_->wake();
+  }
+
+  void send_queries() {
+    std::unique_lock hold(inbox_lock_);
+    query_returns_.hurry();
+    if (!has_enough_calls() || !std::exchange(sleeping_, false)) return;
+    hold.unlock();
     links_->wake();
   }
 
   void post_blocking(QueuedCall&& call) {
     std::lock_guard hold(inbox_lock_);
     enqueue(std::move(call));
+    query_returns_.hurry();
     if (++blocked_callers_ == 1)
       lone_caller_ = std::this_thread::get_id();
     else
@@ -150,14 +166,17 @@ class Loop : public std::enable_shared_from_this<Loop> {
   }
 
  private:
-  // These two require inbox_lock_.
+  // These three require inbox_lock_.
   void enqueue(QueuedCall&& call) {
     inbox_.push_back(std::move(call));
     if (!inbox_.back().is_command()) returns_.hurry();
     lone_caller_ = std::thread::id();
   }
+  bool has_enough_calls() const {
+    return returns_.are_enough(inbox_.size()) && query_returns_.are_enough(inbox_.size());
+  }
   void wake_for_calls() {
-    if (returns_.are_enough(inbox_.size())) wake_locked();
+    if (has_enough_calls()) wake_locked();
   }
 
   void run_as_caller(const std::atomic<bool>& is_done, Mono limit = Mono::never()) {
@@ -267,7 +286,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   }
 
   // Requires: inbox_lock_.
-  bool has_work() const { return returns_.are_enough(inbox_.size()) || has_effects_ || stopping_; }
+  bool has_work() const { return has_enough_calls() || has_effects_ || stopping_; }
 
   // False: there is something to do already.
   bool falling_asleep() {
@@ -283,7 +302,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     }
     std::lock_guard hold(inbox_lock_);
     if (has_work()) return false;
-    deadline_ = std::min(deadline_, returns_.due());
+    deadline_ = std::min({deadline_, returns_.due(), query_returns_.due()});
     sleeping_ = true;
     return true;
   }
@@ -321,8 +340,10 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   void expect_returns(const std::vector<Event>& events, Mono now) {
     const auto replies = std::ranges::count(events, EventKind::reply, &Event::kind);
+    const auto results = std::ranges::count(events, EventKind::query_reply, &Event::kind);
     std::lock_guard hold(inbox_lock_);
     returns_.answered(static_cast<size_t>(replies), now);
+    if (inbox_.empty()) query_returns_.answered(static_cast<size_t>(results), now);
   }
 
   void carry_out(const Effects& effects) {
@@ -344,6 +365,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     {
       std::lock_guard hold(inbox_lock_);
       returns_.taken(inbox_.size(), now);
+      query_returns_.taken(inbox_.size(), now);
       calls_.take(&inbox_);
       taken_.swap(taken_now_);
       has_effects_ = false;
@@ -376,7 +398,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   CallRunner calls_;
   std::mutex inbox_lock_;
   std::vector<QueuedCall> inbox_;
-  Returns returns_;
+  Returns returns_, query_returns_;
   std::vector<Taken> taken_;
   std::vector<Taken> taken_now_;  // engine_lock_'s; empty outside of drain_inbox
   bool sleeping_ = false;
@@ -494,6 +516,20 @@ class Holder final : public Runtime {
 };
 
 }  // namespace
+
+void Runtime::callbacks_begin() {
+  if (this_pump == Pump::idle) this_pump = Pump::runs_callbacks;
+}
+
+void Runtime::callbacks_end() {
+  if (std::exchange(this_pump, Pump::idle) != Pump::has_unsent_queries) return;
+  Registry& r = registry();
+  std::unique_lock hold(r.lock, std::try_to_lock);  // its holder may be joining this thread
+  if (!hold) return;                                // the queries leave when their wait times out
+  const std::shared_ptr<Loop> loop = r.loop;
+  hold.unlock();
+  if (loop) loop->send_queries();
+}
 
 Result<std::shared_ptr<Runtime>> Runtime::acquire(Deliver deliver) {
   Registry& r = registry();

@@ -65,6 +65,11 @@ class Runtime {
   static Result<std::shared_ptr<Runtime>> acquire(Deliver deliver);
   virtual ~Runtime() = default;
 
+  // This thread has taken events, or has found none left. The queries that it starts in between
+  // wake the runtime's thread once (send_batching.hpp).
+  static void callbacks_begin();
+  static void callbacks_end();
+
   // The receiver is held until its `closed` event has been delivered.
   virtual SessionHandle add(const SessionOptions& options, std::shared_ptr<Receiver> receiver) = 0;
 

@@ -1,11 +1,14 @@
-// send_batching.hpp: how many commands the client's thread waits for before it sends any.
+// send_batching.hpp: how many calls the client's thread waits for before it sends any.
 //
 // Callers that get their replies together usually send their next commands at once. The first of
 // these would get a separate frame, and each frame wakes two of the leader's threads. The leader
 // waits for the other commands anyway (decision 0055), so they wait here and share a frame. If they
 // do not all arrive in time, batching pauses for a while.
 //
-// Invariant: no call waits longer than kReturnNs, and only commands wait.
+// Queries are counted separately. They wait only while the thread that started them has further
+// events to handle, and then share a wake-up, a frame and a read round.
+//
+// Invariant: no call waits longer than kReturnNs.
 #pragma once
 
 #include <algorithm>
@@ -17,14 +20,14 @@ namespace raftcs::client {
 
 class Returns {
  public:
-  // Records that `commands` commands got their replies in one event-loop iteration.
-  void answered(size_t commands, Mono now) {
-    if (commands < kReturnsMin || commands > kReturnsMax || expected_ > 0) return;
+  // Records that `calls` calls got their replies in one event-loop iteration.
+  void answered(size_t calls, Mono now) {
+    if (calls < kReturnsMin || calls > kReturnsMax || expected_ > 0) return;
     if (pause_ > 0) {
       --pause_;
       return;
     }
-    expected_ = commands;
+    expected_ = calls;
     until_ = now + kReturnNs;
   }
   // Records that the thread took `calls` calls, whatever caused the iteration.
@@ -34,7 +37,7 @@ class Returns {
     expected_ = 0;
     pause_ = kPausedIterations;
   }
-  // Ends the wait, because a call other than a command has arrived.
+  // Ends the wait, because a call of another kind has arrived.
   void hurry() { expected_ = 0; }
 
   bool are_enough(size_t calls) const { return calls > 0 && calls >= expected_; }

@@ -16,7 +16,7 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kShownMax = 200;
 
 // Decodes the code point at `at` and advances past it. Returns -1 for invalid UTF-8.
-int32_t next_code_point(std::string_view bytes, size_t* at) {
+inline int32_t next_code_point(std::string_view bytes, size_t* at) {
   namespace utf = boost::nowide::utf;
   auto next = bytes.begin() + *at;
   const utf::code_point code = utf::utf_traits<char>::decode(next, bytes.end());
@@ -37,7 +37,7 @@ std::string shown(std::string_view bytes) {
 }
 
 // Includes line separators, and the marks that reverse the direction of text.
-bool is_control(int32_t code) {
+inline bool is_control(int32_t code) {
   return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x200e || code == 0x200f ||
          code == 0x061c || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
 }
@@ -57,6 +57,7 @@ bool is_harmless(std::string_view bytes) {
 }
 
 std::string escape_controls(std::string_view text) {
+  if (is_harmless(text)) return std::string(text);
   std::string out;
   out.reserve(text.size());
   for (size_t at = 0; at < text.size();) {

@@ -17,6 +17,8 @@ inline uint64_t number_after_tag(std::string_view value, size_t bytes) {
   return number;
 }
 
+constexpr size_t kPlainBytesMax = 2 + UINT8_MAX;  // a string whose length has one byte
+
 // The size of the value with which `values` begins. 0: it needs the general check.
 inline size_t plain_size(const Type& type, std::string_view values) {
   if (values.empty() || type.format != Type::Format::none) return 0;

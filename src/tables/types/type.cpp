@@ -216,6 +216,70 @@ Status record_by_position(const Type& type, In& in, Out* out, Conversion how) {
   return Status::ok();
 }
 
+// A method's list of records, which is usually by position and has plain fields. This names them in
+// one pass. A copy of a fixed size is much cheaper, so short pieces are copied with padding.
+class NamedRecords {
+ public:
+  static bool serves(const Type& item, Conversion how) {
+    return how.source == Source::method && !how.omits_field_names &&
+           item.kind == Type::Kind::record && item.fields.size() <= kFieldsMax &&
+           std::ranges::all_of(item.fields, [](const Field& each) {
+             return each.packed_name.size() <= kPieceBytes;
+           });
+  }
+
+  [[gnu::noinline]] static Status write(const Type& record, uint32_t count, In& in, Out* out,
+                                        Conversion how) {
+    const size_t fields = record.fields.size();
+    char names[kFieldsMax][kPieceBytes] = {};
+    for (size_t i = 0; i < fields; ++i) record.fields[i].packed_name.copy(names[i], kPieceBytes);
+    char buffer[kBufferBytes + 1 + kFieldsMax * (kPieceBytes + kPlainBytesMax)];
+    char* to = buffer;
+    std::string_view rest = in.rest();
+    const auto flush = [&] {
+      in.take(in.rest().size() - rest.size());
+      out->raw({buffer, std::exchange(to, buffer)});
+    };
+    const auto convert = [&](const Type& type) {
+      flush();
+      Status status = canonicalize(type, &in, out, how);
+      rest = in.rest();
+      return status;
+    };
+    for (; count > 0; --count) {
+      if (to > buffer + kBufferBytes) flush();
+      if (!rest.starts_with(static_cast<char>(0x90 + fields))) {
+        RCS_TRY(convert(record));
+        continue;
+      }
+      rest.remove_prefix(1);
+      *to++ = static_cast<char>(0x80 + fields);
+      for (size_t i = 0; const Field& field : record.fields) {
+        std::memcpy(to, names[i++], kPieceBytes);
+        to += field.packed_name.size();
+        const size_t bytes = plain_size(field.type, rest);
+        if (bytes == 0) {
+          if (const Status status = convert(field.type); !status.is_ok())
+            return status.with_context("field '" + field.name + "'");
+          continue;
+        }
+        if (bytes <= kPieceBytes && rest.size() >= kPieceBytes)
+          std::memcpy(to, rest.data(), kPieceBytes);
+        else
+          std::memcpy(to, rest.data(), bytes);
+        to += bytes;
+        rest.remove_prefix(bytes);
+      }
+    }
+    flush();
+    return Status::ok();
+  }
+
+ private:
+  static constexpr size_t kFieldsMax = 15;  // so that the head of a record has one byte
+  static constexpr size_t kPieceBytes = 32, kBufferBytes = 2048;
+};
+
 // The encoded value of each field, which is empty if the field is omitted.
 Result<std::vector<std::string_view>> take_fields(const Type& type, In& in) {
   std::vector<std::string_view> given(type.fields.size());
@@ -411,6 +475,8 @@ Status canonicalize(const Type& type, In* from, Out* out, Conversion how) {
     case Type::Kind::list: {
       const uint32_t count = in.array();
       out->array(count);
+      if (count > 1 && NamedRecords::serves(type.parts[0], how))
+        return NamedRecords::write(type.parts[0], count, in, out, how);
       for (uint32_t i = 0; i < count; ++i) RCS_TRY(canonicalize(type.parts[0], from, out, how));
       break;
     }

@@ -48,6 +48,11 @@ RAFTCS_API raftcs_value_t* raftcs_table(raftcs_txn_t* txn, const char* name);
  * Tables and indexes share one namespace. */
 RAFTCS_API raftcs_value_t* raftcs_index(raftcs_txn_t* txn, const char* name);
 
+/* Takes at most `rows_max` steps of a scan of a table or an index, and appends each row to `list`,
+ * as raftcs_set_value would. Returns a raftcs_copy of the last key, or NULL if there is no row. */
+RAFTCS_API raftcs_value_t* raftcs_page(raftcs_value_t* scan, int64_t rows_max,
+                                       raftcs_value_t* list);
+
 /* Refuses the call: its effects are discarded, and the caller gets `code`, from 1 to 999999, and
  * `text`. Return its status from the method. An earlier error takes precedence. */
 RAFTCS_API raftcs_status_t raftcs_refuse(raftcs_txn_t* txn, int32_t code, const char* text);
@@ -302,6 +307,16 @@ RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
   if (raftcs_get_kind(row, NULL) != RAFTCS_KIND_ABSENT) return row;
   raftcs_release(row);
   return NULL;
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_page(raftcs_value_t* scan, int64_t rows_max,
+                                          raftcs_value_t* list) {
+  raftcs_value_t* last_key = NULL;
+  for (; rows_max > 0 && raftcs_next(scan) != 0; --rows_max) {
+    raftcs_set_value(raftcs_append(list), NULL, scan);
+    raftcs_release(last_key);
+    last_key = raftcs_copy(raftcs_key(scan));
+  }
+  return last_key;
 }
 
 /* If the library lacks these entries, looking up an impossible field fails with that text. */

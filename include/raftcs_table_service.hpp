@@ -257,6 +257,8 @@ class Table<Key, Row>::Scan {
     other.range_.is_reversed = !range_.is_reversed;
     return other;
   }
+  // The first rows, at most `count`, and the key of the last one.
+  ScannedPage<Key, Row> page(std::integral auto count) const { return {*this, range_, count}; }
 
   // It may outlive its Scan.
   class Iterator {

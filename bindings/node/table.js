@@ -7,7 +7,7 @@ const { convert, sessionOf } = require('./service_types.js');
 const { encode, isPlainObject, parse } = require('./msgpack.js');
 const { tableArguments } = require('./table_arguments.js');
 const { outsideCallError } = require('./table_late.js');
-const { FETCH, Rows } = require('./table_rows.js');
+const { FETCH, Rows, pageOf } = require('./table_rows.js');
 const { describe, read, within, write, writeUntyped } = require('./table_values.js');
 
 const TIMER = { AFTER: 0, AT: 1 };
@@ -145,6 +145,10 @@ class Table {
 
   entries(range) {
     return rowsOf(this).scan(FETCH.BOTH, range);
+  }
+
+  page(count, range) {
+    return pageOf(this.entries(range), count);
   }
 
   [Symbol.iterator]() {

@@ -5,7 +5,7 @@ const { inspect } = require('node:util');
 const { encode, isPlainObject } = require('./msgpack.js');
 const { checkName } = require('./service_types.js');
 const { rowsOf, tableTypes } = require('./table.js');
-const { FETCH } = require('./table_rows.js');
+const { FETCH, pageOf } = require('./table_rows.js');
 const { within, write } = require('./table_values.js');
 
 const FIELD_PATH = /^(\$key|\$row|\w+)(\.\w+)*$/;
@@ -115,6 +115,10 @@ class Index {
 
   entries(range) {
     return this.#scan(FETCH.BOTH, range);
+  }
+
+  page(count, range) {
+    return pageOf(this.entries(range), count);
   }
 
   [Symbol.iterator]() {

@@ -28,6 +28,19 @@ function layoutOf(name, number, { key, row }) {
     hasAliases: [key].flat().some((part) => ['decimal', 'uuid', 'timestamp'].includes(part)) };
 }
 
+/** The first rows of a scan that yields keys and rows. */
+function pageOf(entries, count) {
+  if (!Number.isInteger(count) && typeof count !== 'bigint') {
+    throw new TypeError('the size of a page must be an integer. Write page(count, range)');
+  }
+  const page = { rows: [], lastKey: undefined };
+  for (const [key, row] of count > 0 ? entries : []) {
+    page.lastKey = key;
+    if (page.rows.push(row) >= count) break;
+  }
+  return page;
+}
+
 class Rows {
   #call;
   // By key: { key, row, stored, isConstant, isRead } of the rows that may change in place.
@@ -248,4 +261,4 @@ class Rows {
   }
 }
 
-module.exports = { FETCH, Rows, layoutOf, note };
+module.exports = { FETCH, Rows, layoutOf, note, pageOf };

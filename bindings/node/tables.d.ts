@@ -111,6 +111,13 @@ export interface Range<K> {
   reverse?: boolean;
 }
 
+/** The first rows of a scan. */
+export interface Page<K, R> {
+  rows: Value<R>[];
+  /** It is undefined if there is no row. */
+  lastKey: Value<K> | undefined;
+}
+
 /** An ordered Map whose rows the cluster stores. In a command, changing a row changes the table. */
 export interface Table<K, R> extends Iterable<[Value<K>, Value<R>]> {
   readonly size: number;
@@ -125,6 +132,7 @@ export interface Table<K, R> extends Iterable<[Value<K>, Value<R>]> {
   keys(range?: Range<K>): IterableIterator<Value<K>>;
   values(range?: Range<K>): IterableIterator<Value<R>>;
   entries(range?: Range<K>): IterableIterator<[Value<K>, Value<R>]>;
+  page(count: number | bigint, range?: Range<K>): Page<K, R>;
 }
 
 /** Declares a table, as a public field of a service. */
@@ -178,6 +186,7 @@ export interface Index<K, R, V> extends Iterable<[Value<K>, Value<R>]> {
   keys(range?: IndexRange<K, V>): IterableIterator<Value<K>>;
   values(range?: IndexRange<K, V>): IterableIterator<Value<R>>;
   entries(range?: IndexRange<K, V>): IterableIterator<[Value<K>, Value<R>]>;
+  page(count: number | bigint, range?: IndexRange<K, V>): Page<K, R>;
 }
 
 export interface UniqueIndex<K, R, V> extends Index<K, R, V> {

@@ -118,6 +118,7 @@ class TableCall {
   }
 
   void note(std::string_view text) const { txn->note(txn, text.data(), text.size()); }
+  bool is_query() const { return txn->index == 0; }
   bool has_handle(const Handle* handle) const { return handle != nullptr && handle == handle_; }
   // The caller must release it.
   Handle* share_handle() {
@@ -518,11 +519,43 @@ class Cursor {
     return kept->value;
   }
 
+  // Encodes the first rows as a list, and returns the last key, if any. Requires: a query.
+  [[gnu::noinline]] static std::string copy_rows(const ScanRange& range, uint64_t rows_max,
+                                                 std::string& list) {
+    assign(list, {"\xdd\0\0\0\0", 5});
+    raftcs_row_batch_t batch{};
+    batch.flags = RAFTCS_FETCH_ROWS;
+    std::string last_key;
+    uint32_t count = 0;
+    for (; count < rows_max && batch.has_ended == 0; count += batch.count) {
+      batch.rows_max = static_cast<uint32_t>(std::min<uint64_t>(rows_max - count, kRowsMax));
+      if (!fetch_batch(range, last_key, batch)) break;
+      append(list, view_of(batch.values));
+      assign(last_key, view_of(batch.last_key));
+    }
+    const uint32_t big_endian = __builtin_bswap32(count);
+    std::memcpy(list.data() + 1, &big_endian, sizeof big_endian);
+    return last_key;
+  }
+
  private:
   static constexpr uint32_t kSecondRows = 8, kFewRows = 32, kRowsMax = 1024;
 
   static raftcs_packed_t packed_or_absent(std::string_view value) {
     return {value.empty() ? nullptr : value.data(), value.size()};
+  }
+  static bool fetch_batch(const ScanRange& of, std::string_view last_key,
+                          raftcs_row_batch_t& batch) {
+    const raftcs_range_t range{.struct_size = sizeof range,
+                               .reverse = of.is_reversed,
+                               .start = packed_or_absent(of.start),
+                               .stop = packed_or_absent(of.stop),
+                               .prefix = packed_or_absent(of.prefix)};
+    batch.struct_size = sizeof batch;
+    const raftcs_packed_t after = packed_or_absent(last_key);
+    const uint32_t number = of.index != nullptr ? of.index->number : of.table->number_;
+    raftcs_txn_t* const txn = of.table->txn();
+    return check_txn(txn->fetch(txn, number, &range, after.data, after.len, &batch));
   }
   std::string_view key() const { return {batch_.data() + key_begin_, key_end_ - key_begin_}; }
 
@@ -548,21 +581,12 @@ class Cursor {
       rows_max_ = kSecondRows;
     else if (rows_max_ < kRowsMax)
       rows_max_ *= rows_max_ < kFewRows ? 4 : 2;
-    const raftcs_range_t range{.struct_size = sizeof range,
-                               .reverse = range_.is_reversed,
-                               .start = packed_or_absent(range_.start),
-                               .stop = packed_or_absent(range_.stop),
-                               .prefix = packed_or_absent(range_.prefix)};
     raftcs_row_batch_t batch{};
-    batch.struct_size = sizeof batch;
     batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
     batch.rows_max = rows_max_;
     batch.scan = scan_;
     if (range_.is_lookup) batch.flags |= RAFTCS_FETCH_ONE;
-    const raftcs_packed_t after = packed_or_absent(range_.is_lookup ? range_.prefix : key());
-    const uint32_t number = range_.index != nullptr ? range_.index->number : table.number_;
-    raftcs_txn_t* const txn = table.txn();
-    if (!check_txn(txn->fetch(txn, number, &range, after.data, after.len, &batch))) return false;
+    if (!fetch_batch(range_, range_.is_lookup ? range_.prefix : key(), batch)) return false;
     // The last key stays in front, in case reading the next row throws.
     const size_t key_bytes = key().size();
     std::memmove(batch_.data(), batch_.data() + key_begin_, key_bytes);

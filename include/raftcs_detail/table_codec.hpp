@@ -82,6 +82,8 @@ class RowWriter {
     } else if constexpr (kIs<T, std::optional>) {
       static_assert(!kIs<typename T::value_type, std::optional>, "optionals cannot be nested");
       value ? put(*value) : put_head(0xc0);
+    } else if constexpr (kIs<T, Page>) {
+      value.stored_.empty() ? put(value.rows_) : put_raw(value.stored_);
     } else if constexpr (Sequence<T>) {
       put_count(0x90, 0xdc, value.size());
       for (auto&& item : value) put<typename T::value_type>(item);
@@ -150,8 +152,11 @@ class RowWriter {
       put_head(0xa0 + bytes);
     else
       put_shortest(first_tag, bytes, bytes);
-    if (bytes != 0) std::memcpy(room_for(bytes), text.data(), bytes);
-    size_ += bytes;
+    put_raw(text);
+  }
+  void put_raw(std::string_view bytes) {
+    if (!bytes.empty()) std::memcpy(room_for(bytes.size()), bytes.data(), bytes.size());
+    size_ += bytes.size();
   }
 
   char* buffer_ = nullptr;
@@ -196,6 +201,8 @@ class RowReader {
       if (*next_ != '\xc0') return get<kLayout>(to.emplace(typename T::value_type{}));
       ++next_;
       to.reset();
+    } else if constexpr (kIs<T, Page>) {
+      get<kLayout>(to.rows());
     } else if constexpr (Sequence<T>) {
       get_sequence<kLayout>(to);
     } else if constexpr (kIs<T, std::map>) {

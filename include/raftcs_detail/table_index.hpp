@@ -14,6 +14,7 @@
 #include "table_declarations.hpp"
 #include "table_index_fields.hpp"
 #include "table_index_rows.hpp"
+#include "table_page.hpp"
 
 namespace raftcs {
 
@@ -112,6 +113,8 @@ class IndexRange {
     other.range_.is_reversed = !range_.is_reversed;
     return other;
   }
+  // The first rows, at most `count`, and the key of the last one.
+  ScannedPage<Key, Row> page(std::integral auto count) const { return {*this, range_, count}; }
 
   auto begin() const { return IndexAccess<Key, Row>::begin(range_); }
   std::default_sentinel_t end() const { return {}; }

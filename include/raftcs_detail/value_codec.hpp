@@ -44,6 +44,9 @@ struct Bytes {
   auto operator<=>(const Bytes&) const = default;
 };
 
+template <class Row>
+class Page;  // table_page.hpp
+
 namespace detail::typed {
 
 template <class T, template <class...> class Template>
@@ -64,7 +67,7 @@ concept Integer = std::is_integral_v<T> && !std::is_same_v<T, bool> && !std::is_
 template <class T>
 concept Record = requires { T::raftcs_field_names(); };
 template <class T>
-concept Sequence = kIs<T, std::vector> || kIs<T, std::deque> || kIs<T, std::set>;
+concept Sequence = kIs<T, std::vector> || kIs<T, std::deque> || kIs<T, std::set> || kIs<T, Page>;
 template <class T>
 concept Tuple = kIs<T, std::tuple> || kIs<T, std::pair>;
 
@@ -597,6 +600,10 @@ class Decoder {
       to.insert(to.end(), std::move(item));
     }
     return true;
+  }
+  template <class Row>
+  bool get(const msgpack::object& from, Page<Row>& to) {
+    return get(from, to.rows());
   }
   template <class Key, class Value, class... Rest>
   bool get(const msgpack::object& from, std::map<Key, Value, Rest...>& to) {

@@ -87,6 +87,18 @@ func (r *Rows[K, V]) Next() bool {
 	return true
 }
 
+// Page returns copies of the next rows, at most count, and the last one's key, or nil without rows.
+func (r *Rows[K, V]) Page(count int) (rows []V, lastKey *K) {
+	for len(rows) < count && r.Next() {
+		rows = append(rows, *r.Row)
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	key := r.Key
+	return rows, &key
+}
+
 // rowsToFetch returns the size of the next batch, or 0 while the current one serves.
 func (c *cursor) rowsToFetch() int {
 	if count := c.tx.writeCounts[c.table]; count != c.writeCount {

@@ -165,13 +165,17 @@ def _plain_encoder(write: Convert) -> Encoder:
     return lambda value: encode(write(value))
 
 
-def _with_plain_attributes(cls: Any, names: Sequence[str]) -> Any:
-    """The class, if reading a field runs none of its code."""
+def has_plain_attributes(cls: Any, names: Sequence[str]) -> bool:
+    """Whether reading a field runs none of the class's code."""
     members = [inspect.getattr_static(cls, name, None) for name in names]
-    if (any(hasattr(each, "__get__") and type(each).__name__ not in
-            ("member_descriptor", "_tuplegetter") for each in members)
-            or cls.__getattribute__ not in (object.__getattribute__, tuple.__getattribute__)
-            or (hasattr(cls, "__getattr__") and not is_pydantic(cls))):
+    return not (any(hasattr(each, "__get__") and type(each).__name__ not in
+                    ("member_descriptor", "_tuplegetter") for each in members)
+                or cls.__getattribute__ not in (object.__getattribute__, tuple.__getattribute__)
+                or (hasattr(cls, "__getattr__") and not is_pydantic(cls)))
+
+
+def _with_plain_attributes(cls: Any, names: Sequence[str]) -> Any:
+    if not has_plain_attributes(cls, names):
         raise Unsupported
     return cls
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 import copy
 from ctypes import byref, sizeof
 from pickle import loads
-from typing import Any, Generic, Iterator, List, Optional, Tuple
+from typing import Any, Generic, List, Optional, Tuple
 
 from ._compiled_codec import fast_pack
 from ._direct import MEMORY, word
 from ._index_fields import IndexField, find_field
 from ._table import K, Table, V, check, values_and_origin
 from ._table_ffi import FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, Range, RowBatch
+from ._table_page import Scan
 from ._typed_values import checked_name
 
 
@@ -60,7 +61,7 @@ class Index(Generic[K, V]):
                             f"not {value!r}: {error}") from None
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = (),
-             reverse: bool = False) -> Iterator[Tuple[K, V]]:
+             reverse: bool = False) -> Scan[K, V]:
         """The keys and rows from `start` up to but not including `stop`, in the order of the
         index, or with `reverse` in the opposite one. The key of a row may follow a bound's fields.
 
@@ -73,9 +74,9 @@ class Index(Generic[K, V]):
                 setattr(wanted, name, raw)
                 setattr(wanted, name + "_len", len(raw))
         rows, held = self._table._scan_rows(wanted, self._number), self._table._held
-        if held is None or self._table._call.tracked is None:
-            return rows
-        return held.flushing(rows)
+        if held is not None and self._table._call.tracked is not None:
+            rows = held.flushing(rows)
+        return Scan._of(rows, self._table, wanted, self._number)
 
     def get(self, value: Any) -> Optional[Tuple[K, V]]:
         """The key and the row that have this value in all fields of a unique index, or None."""

@@ -20,6 +20,7 @@ from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watc
 from ._table_codec import loader_of, plain_class_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
+from ._table_page import RowType, Scan, array_of
 from ._table_values import Role, table_key, table_value
 from ._typed_values import checked_name, parse
 
@@ -67,6 +68,7 @@ class Call:
         self.saw_caller = False  # or its session or user
         self.saw_time = False
         self.saw_session = False
+        self.has_pages = False  # so its result may hold one
         # 0 between calls. Any other thread could outlive the call, and write into the next.
         self.thread = 0
         self.row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS | FETCH_PICKLE, 1)
@@ -152,7 +154,7 @@ class Table(MutableMapping[K, V]):
         # Each is None unless the C extension can decode that type.
         self._key_codec, self._row_codec = map(stored_decoder_of, (self._key, self._row))
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
-        self._plain_class = plain_class_of(self._row)
+        self._plain_class, self._row_type = plain_class_of(self._row), RowType(self._row)
         self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
         self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
         # Then comparing with a snapshot is cheaper than encoding a new row a second time.
@@ -389,6 +391,29 @@ class Table(MutableMapping[K, V]):
         rest = self._walk(wanted, True, index, batch, after)
         yield rest if with_keys else map(itemgetter(1), rest)
 
+    def _copy_rows(self, wanted: Range, index: int, rows_max: int,
+                   position: Optional[Tuple[RowBatch, bytes]]
+                   ) -> Tuple[bytes, Optional[K], Optional[Tuple[RowBatch, bytes]]]:
+        """For a query: an encoded list of rows, their last key, and the position after them, which
+        is None if the scan has ended."""
+        call, parts, count = self._call, [], 0
+        batch, after = position or (RowBatch(sizeof(RowBatch), FETCH_ROWS), b"")
+        wanted.struct_size, has_ended = sizeof(wanted), False
+        while count < rows_max and not has_ended:
+            batch.rows_max, txn = min(rows_max - count, _BATCH_ROWS_MAX), call.txn()
+            has_ended = not check(call.functions.fetch(
+                txn, index or self._number, byref(wanted), after or None, word(len(after)),
+                byref(batch)))
+            if not has_ended:
+                parts.append(MEMORY[batch.values:batch.values + batch.values_len])
+                after = MEMORY[batch.last_key:batch.last_key + batch.last_key_len]
+                count, has_ended = count + batch.count, batch.has_ended
+        last_key = None
+        if count:
+            last_key = (self._key_codec.decode(after) if self._key_codec
+                        else self._load_key(parse(after, decode=True)))
+        return array_of(count, parts), last_key, None if has_ended else (batch, after)
+
     def _scan_rows(self, wanted: Range, index: int = 0) -> Iterator[Tuple[K, Any]]:
         """Always a generator, because a method may call its close()."""
         if not self._has_compiled_scans():
@@ -396,7 +421,7 @@ class Table(MutableMapping[K, V]):
         return (pair for rows in self._compiled_batches(wanted, index, True) for pair in rows)
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,
-             reverse: bool = False) -> Iterator[Tuple[K, V]]:
+             reverse: bool = False) -> Scan[K, V]:
         """The keys and rows from `start` up to but not including `stop`. With `reverse` the
         same rows come in descending order, so `start` is still the lower bound.
 
@@ -408,7 +433,7 @@ class Table(MutableMapping[K, V]):
                 raw = self._encode_key(value)
                 setattr(wanted, name, raw)
                 setattr(wanted, name + "_len", len(raw))
-        return self._scan_rows(wanted)
+        return Scan._of(self._scan_rows(wanted), self, wanted, 0)
 
     def __iter__(self) -> Iterator[K]:
         return (key for key, _ in self._walk(Range(), with_rows=False))

@@ -22,6 +22,7 @@ from ._table import Call, CallFailed, check
 from ._table_constants import ADVICE, Constants, Copies, is_cache
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
+from ._table_page import ResultEncoder
 from ._table_values import TableValue, doc_bytes, table_value
 from ._typed_definition import Definition, Refused, Task, definition_of, milliseconds
 from ._typed_replica import DEADLINE_MAX_MS, Context, When
@@ -166,6 +167,8 @@ class _Entry:
         self.result = result
         self.encode_result = (row_encoder_of(result) if isinstance(result, TableValue)
                               else encoder_of(NIL))
+        self.encode_pages = (ResultEncoder(result).encode if isinstance(result, TableValue)
+                             else self.encode_result)
         self.decode_arguments = arguments_decoder_of(argument_types) if argument_types else None
 
 
@@ -285,7 +288,7 @@ class TableType:
                 instance, call, copies = self._new_instance()
             try:
                 call.address, call.saw_caller, call.saw_time = pointer, False, False
-                call.saw_session = False
+                call.saw_session = call.has_pages = False
                 self._invoke(instance, call, txn, copies[self.compares_constants])
             finally:
                 if call.tracked is None:  # a query, however it has ended
@@ -334,7 +337,7 @@ class TableType:
         if entry.result is None or (result is None and entry.result is NIL):
             return
         try:
-            reply = entry.encode_result(result)
+            reply = (entry.encode_pages if call.has_pages else entry.encode_result)(result)
         except ValueError as error:
             raise TypeError(f"its result must be of type {entry.result.text}: {error}") from None
         functions.reply(call.address, reply, word(len(reply)))

@@ -210,6 +210,10 @@ def _sequence(item: TableValue, make: Convert) -> TableValue:
     return kind._replace(make=make, is_basic=item.is_basic and make is list)
 
 
+def list_of(item: TableValue) -> TableValue:
+    return _sequence(item, list)
+
+
 def _set(item: TableValue, make: Convert) -> TableValue:
     """The library has sets only of key types. Other items are stored as a list."""
     def write(value: Any) -> Any:

@@ -1,7 +1,7 @@
 //! Reads the rows of a table through an index, which the library maintains.
 
 use super::row::Row;
-use super::scan::Scan;
+use super::scan::{Page, Scan};
 use super::table::Table;
 use crate::service::{Data, Purpose, Writer};
 use std::ops::Deref;
@@ -143,6 +143,13 @@ impl<K, V> IndexScan<K, V> {
     #[track_caller]
     fn fail(&self, why: &str) -> ! {
         self.rows.table.transaction.fail(format!("cannot read index '{}': {why}", self.name))
+    }
+}
+
+impl<K: Data, V: Data> IndexScan<K, V> {
+    /// The next rows, at most `count`, and the key of the last one.
+    pub fn page(&mut self, count: usize) -> Page<K, V> {
+        Page::of(self, count)
     }
 }
 

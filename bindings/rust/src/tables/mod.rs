@@ -46,5 +46,5 @@ pub use definition::{SessionHook, TableService, TimerHook};
 pub use formats::{Date, Decimal, Json, Nanoseconds, ParseError, Uuid};
 pub use harness::{Endpoint, Harness};
 pub use row::Row;
-pub use scan::Scan;
+pub use scan::{Page, Scan};
 pub use table::{Bound, Key, RowMut, Table};

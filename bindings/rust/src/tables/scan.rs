@@ -31,6 +31,25 @@ pub struct Scan<K, V> {
     batch: Option<Batch>,
 }
 
+/// The rows that `page` has taken from a scan.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Page<K, V> {
+    pub rows: Vec<V>,
+    /// `None` if there is no row.
+    pub last_key: Option<K>,
+}
+
+impl<K, V> Page<K, V> {
+    pub(super) fn of(scan: &mut impl Iterator<Item = (K, Row<V>)>, count: usize) -> Self {
+        let mut page = Page { rows: Vec::new(), last_key: None };
+        for (key, row) in scan.take(count) {
+            page.rows.push(row.into_inner());
+            page.last_key = Some(key);
+        }
+        page
+    }
+}
+
 struct Batch {
     values: Vec<u8>,
     used_bytes: usize,
@@ -83,6 +102,11 @@ impl<K, V> Scan<K, V> {
 }
 
 impl<K: Data, V: Data> Scan<K, V> {
+    /// The next rows, at most `count`, and the key of the last one.
+    pub fn page(&mut self, count: usize) -> Page<K, V> {
+        Page::of(self, count)
+    }
+
     #[track_caller]
     fn fetch(&self, rows_max: u32) -> Option<Batch> {
         let range = Range {

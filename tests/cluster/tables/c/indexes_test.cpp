@@ -52,6 +52,33 @@ TEST_F(Indexes, ALookupGivesTheHandleOfTheTable) {
   });
 }
 
+TEST(Pages, HaveTheRowsOfTheLoop) {
+  Service service({"t: int -> {n: int}", "by_n: index t(n)"},
+                  {"query listing() -> {paged: list[{n: int}], last: optional[int]}"});
+  ASSERT_EQ(service.command([](Txn txn) {
+    for (const int64_t key : {1, 2, 3}) raftcs_set_int(row(txn, "t", key), "n", 10 - key);
+  }),
+            "");
+  for (const auto open : {+[](Txn txn) { return raftcs_scan(raftcs_table(txn, "t")); },
+                          +[](Txn txn) { return raftcs_scan(raftcs_index(txn, "by_n")); }})
+    for (const int64_t count : {0, 2, 9}) {
+      const auto compare = [&](Txn txn) {
+        Value list = raftcs_field(raftcs_result(txn), "paged");
+        Value last = raftcs_page(open(txn), count, list);
+        Keys keys = keys_of(open(txn));
+        keys.resize(std::min(keys.size(), static_cast<size_t>(count)));
+        ASSERT_EQ(raftcs_count(list, nullptr), keys.size());
+        for (int64_t at = 0; const int64_t key : keys)
+          EXPECT_EQ(raftcs_get_int(raftcs_at_int(list, at++), "n"), 10 - key);
+        ASSERT_EQ(last == nullptr, keys.empty());
+        if (last == nullptr) return;
+        EXPECT_EQ(raftcs_get_int(last, nullptr), keys.back());
+        raftcs_set_value(raftcs_result(txn), "last", last);
+      };
+      EXPECT_EQ(service.run("listing", compare), "");
+    }
+}
+
 TEST_F(Indexes, AFindThatMatchesNothingGivesNull) {
   run([](Txn txn) {
     Value ann = named(txn, "ann"), nobody = named(txn, "nobody");

@@ -4,6 +4,7 @@
 #include <raftcs_harness.hpp>
 
 #include "indexes.hpp"
+#include "pages.hpp"
 #include "row_copies.hpp"
 #include "row_idioms.hpp"
 #include "row_programs.hpp"
@@ -219,6 +220,7 @@ int main(int argc, char** argv) {
     fails_under_an_old_library();
     encodes_every_width();
     index_tests::run_all();
+    page_tests::run_all();
     task_tests::run_all();
     for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_map(seed);
   }

@@ -97,6 +97,28 @@ func TestIndexesFollowAModel(t *testing.T) {
 	}
 }
 
+func TestPagesHaveTheRowsOfTheLoop(t *testing.T) {
+	s := secondJobs()
+	run := scriptOf(t, s.TableService)
+	must(0, run(s.fill(5)))
+	must(0, run(func(tx tx) {
+		s.jobs.Get(tx, 1).Due = 99
+		type scanner func(*service.Tx, service.Range) *service.Rows[int, jobRow]
+		for _, scan := range []scanner{s.jobs.Scan, s.byState.Scan} {
+			paged, looped := scan(tx, service.Range{}), scan(tx, service.Range{})
+			for _, size := range [][2]int{{0, 0}, {2, 2}, {9, 3}, {1, 0}} {
+				rows, lastKey := paged.Page(size[0])
+				equal(t, len(rows), size[1])
+				for _, row := range rows {
+					looped.Next()
+					equal(t, row, *looped.Row)
+				}
+				equal(t, lastKey != nil && *lastKey == looped.Key, len(rows) > 0)
+			}
+		}
+	}))
+}
+
 func TestLongLoopsOverIndexes(t *testing.T) {
 	const count = 20_000
 	s := secondJobs()

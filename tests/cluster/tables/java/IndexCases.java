@@ -76,6 +76,22 @@ final class IndexCases {
         }).run(c -> yields(c.bySeal.scan().prefix(new Seal(1, hash(1))), 1));
     }
 
+    private static void pages() throws Exception {
+        orders().run(c -> {
+            for (var range : List.of(c.orders.scan().reversed(), c.byCity.scan())) {
+                for (int count : new int[] {0, 2, 9}) {
+                    var entries = range.stream().limit(count).toList();
+                    var page = range.page(count);
+                    // A seal has an array, which equals only itself.
+                    Tests.equal(entries.stream().map(each -> each.getValue().id).toList(),
+                            page.rows().stream().map(Order::id).toList());
+                    Tests.equal(entries.stream().map(Map.Entry::getKey).reduce((a, b) -> b),
+                            page.lastKey());
+                }
+            }
+        });
+    }
+
     private static void iterators() throws Exception {
         orders().run(c -> {
             var entries = c.byNumber.scan().iterator();
@@ -225,6 +241,7 @@ final class IndexCases {
 
     static void testAll() {
         Tests.test("an index takes values of its fields' types", IndexCases::values);
+        Tests.test("a page has the rows of the loop", IndexCases::pages);
         Tests.test("an index's iterator allows writes", IndexCases::iterators);
         Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
         Tests.test("a constructor derives an indexed field", IndexCases::derivedFields);

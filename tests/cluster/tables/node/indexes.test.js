@@ -56,6 +56,25 @@ test('values have the types of their fields', () => {
   }
 });
 
+test('a page has the rows of the loop', () => {
+  const run = using('int', { n: 'int' }, 'n');
+  run((t) => range(5).forEach((id) => t.set(id, { n: 9 - id })));
+  const compare = (...sources) => {
+    for (const source of sources) {
+      for (const bounds of [undefined, { start: 2, reverse: true }, { start: 99 }]) {
+        for (const count of [0, 2, 9n]) {
+          const entries = [...source.entries(bounds)].slice(0, Number(count));
+          assert.deepEqual(source.page(count, bounds),
+            { rows: entries.map(([, row]) => row), lastKey: entries.at(-1)?.[0] });
+        }
+      }
+      assert.throws(() => source.page({ start: 2 }), /must be an integer/);
+    }
+  };
+  run(compare);
+  run(compare, 'look');
+});
+
 test('mistakes', () => {
   const declare = (...given) => using('int', { a: 'int', f: 'float' }, ...given);
   assert.throws(() => index(undefined, 'a'), /after its table/);

@@ -6,7 +6,12 @@ use raftcs::{status, Outcome, Result};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-crate::tests![indexes_follow_a_model, index_values_have_their_formats, index_mistakes_fail];
+crate::tests![
+    indexes_follow_a_model,
+    pages_have_the_rows_of_the_loop,
+    index_values_have_their_formats,
+    index_mistakes_fail
+];
 
 raftcs::data! {
     enum Colour { Red, Blue as "blue" }
@@ -24,6 +29,7 @@ raftcs::table_service! {
     client PlanClient;
     command random(seed: u64) -> ();
     command postpone(count: u64) -> usize;
+    query compare_pages(count: usize) -> usize;
     command add(key: u8) -> u8;
     command misuse(how: String) -> ();
 }
@@ -69,6 +75,17 @@ impl Plan {
         Ok(self.by_time.scan().from(&count).until(&(2 * count)).count())
     }
 
+    fn compare_pages(&self, _: &Context, count: usize) -> Answer<usize> {
+        fn looped(scan: impl Iterator<Item = (u64, Row<u64>)>, count: usize) -> Page<u64, u64> {
+            let (keys, rows): (Vec<_>, _) = scan.take(count).map(|(key, row)| (key, *row)).unzip();
+            Page { rows, last_key: keys.last().copied() }
+        }
+        assert_eq!(self.times.scan().page(count), looped(self.times.scan(), count));
+        let page = self.by_time.scan().reversed().page(count);
+        assert_eq!(page, looped(self.by_time.scan().reversed(), count));
+        Ok(page.rows.len())
+    }
+
     fn add(&mut self, _: &mut Context, key: u8) -> Answer<u8> {
         let (place, when) = ((1, "hall".to_owned()), UNIX_EPOCH + Duration::new(5, 6));
         let event = Event { colour: Colour::Blue, when: Some(when), place: place.clone() };
@@ -98,6 +115,15 @@ fn indexes_follow_a_model() -> Result<()> {
     (0..100).try_for_each(|seed| plan.random(seed))?;
     assert_eq!(plan.postpone(20_000)?, 20_000);
     assert_eq!(harness.take_messages(), [""; 0]);
+    Ok(())
+}
+
+fn pages_have_the_rows_of_the_loop() -> Result<()> {
+    let plan = PlanClient::new(&Harness::new::<Plan>()?);
+    plan.postpone(20)?;
+    for count in [0, 7, 99] {
+        assert_eq!(plan.compare_pages(count)?, count.min(20));
+    }
     Ok(())
 }
 

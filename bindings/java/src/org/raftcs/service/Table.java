@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.AbstractCollection;
 import java.util.AbstractMap;
 import java.util.AbstractSet;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Iterator;
@@ -11,6 +12,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Optional;
 import java.util.Set;
 import java.util.Spliterator;
 import java.util.Spliterators;
@@ -46,6 +48,9 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         /** The key and the row that have these values for all fields, or null. */
         Map.Entry<K, V> get(Object... values);
     }
+
+    /** The first rows of a scan, and the key of the last one. */
+    public record Page<K, V>(List<V> rows, Optional<K> lastKey) {}
 
     /** What the field declares. */
     record Layout(int number, String name, Shape key, Shape row, boolean isMutable,
@@ -460,7 +465,19 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             return new Range(index, start, stop, prefix, !isReversed);
         }
 
-        /** A sequential stream; use {@code limit} to read a page. */
+        /** The first rows, at most {@code count}. */
+        public Page<K, V> page(long count) {
+            List<V> rows = new ArrayList<>();
+            K lastKey = null;
+            for (var entries = iterator(); rows.size() < count && entries.hasNext(); ) {
+                Map.Entry<K, V> entry = entries.next();
+                rows.add(entry.getValue());
+                lastKey = entry.getKey();
+            }
+            return new Page<>(rows, Optional.ofNullable(lastKey));
+        }
+
+        /** A sequential stream. */
         public Stream<Map.Entry<K, V>> stream() {
             return StreamSupport.stream(spliterator(), false);
         }

@@ -25,6 +25,7 @@ from ._library import text as _text
 from ._live_query import AsyncWatch as AsyncWatch
 from ._live_query import Watch as Watch
 from ._table import Table
+from ._table_page import Page as Page
 from ._table_records import renamed
 from ._table_values import Float32, Format
 from ._test_cluster import TestCluster
@@ -62,7 +63,7 @@ CONNECTING_NEW = _ffi.CLIENT_CONNECTING_NEW
 CONNECTING_EXISTING = _ffi.CLIENT_CONNECTING_EXISTING
 CONNECTED = _ffi.CLIENT_CONNECTED
 
-# Without Index, task and the watches: `import *` would replace such names in existing programs.
+# Without Index, Page, task and the watches: `import *` would replace such names in programs.
 __all__ = [
     "APPLIED", "AsyncClient", "CONNECTED", "CONNECTING_EXISTING", "CONNECTING_NEW", "Client",
     "ClientInfo", "Config", "DISCONNECTED", "Event", "NOT_APPLIED", "OUTCOME_NONE",

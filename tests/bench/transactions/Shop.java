@@ -66,6 +66,7 @@ public interface Shop {
 
     @Query("id") long balance(long id);
     @Query("first") List<Account> page(long first);
+    @Query("first") List<Account> filtered_page(long first);
     @Query long total();
     @Command({"first", "end"}) void fill_accounts(long first, long end);
     @Command({"w", "d"}) void fill_stock(long w, long d);
@@ -131,8 +132,12 @@ public interface Shop {
         }
 
         public List<Account> page(long first) {
-            var rows = accounts.scan().from(first).stream();
-            return rows.limit(100).map(Map.Entry::getValue).toList();
+            return accounts.scan().from(first).page(100).rows();
+        }
+
+        public List<Account> filtered_page(long first) {
+            var rows = accounts.scan().from(first).stream().map(Map.Entry::getValue);
+            return rows.filter(row -> row.cents > 0).limit(100).toList();
         }
 
         public long total() {

@@ -33,7 +33,8 @@ class Model {
 
   Call next(const std::string& method) {
     if (method == "total") return {method};
-    if (method == "balance" || method == "page") return {method, false, {below(kAccounts - kPage)}};
+    if (method == "balance" || method.ends_with("page"))
+      return {method, false, {below(kAccounts - kPage)}};
     if (method == "transfer") {
       const Int source = below(kAccounts), target = (source + 1 + below(kAccounts - 1)) % kAccounts;
       return {method, true, {transfers_++, source, target, 1 + below(100)}};
@@ -59,7 +60,7 @@ class Model {
       return cents_[given[1]] -= given[3], cents_[given[2]] += given[3], true;
     if (call.method == "total") return got == Ints{kAccounts * kOpeningCents};
     if (call.method == "balance") return got == Ints{cents_[given[0]]};
-    if (call.method == "page") {
+    if (call.method.ends_with("page")) {
       bool is_right = got.size() == 4 * kPage && reply.text_bytes == kAccountTextBytes * kPage;
       for (Int n = 0; is_right && n < kPage; ++n)
         is_right = got[4 * n] == given[0] + n && got[4 * n + 3] == cents_[given[0] + n];

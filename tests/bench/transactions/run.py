@@ -103,6 +103,8 @@ def workloads(system):
             cluster.load.ask(f"run page 64 0.1 {PATIENCE}")
             yield timed(cluster, "page", "page", 1, SECONDS / 4)
             yield timed(cluster, "page", "page", 64, SECONDS / 2)
+            cluster.load.ask(f"run filtered_page 64 0.1 {PATIENCE}")
+            yield timed(cluster, "filtered page", "filtered_page", 64, SECONDS / 2)
         if "sum" in PARTS:
             yield timed(cluster, "sum", "total", 1, SECONDS / 2)
             yield beside_sums(cluster)

@@ -100,11 +100,13 @@ struct Shop {
 
   Int balance(Int id) const { return accounts.at(id).cents; }
 
-  std::vector<Account> page(Int first) const {
+  raftcs::Page<Account> page(Int first) const { return accounts.scan().from(first).page(100); }
+
+  std::vector<Account> filtered_page(Int first) const {
     std::vector<Account> found;
     found.reserve(100);
     for (const auto& [id, account] : accounts.scan().from(first)) {
-      found.push_back(account);
+      if (account.cents > 0) found.push_back(account);
       if (found.size() == 100) break;
     }
     return found;
@@ -166,6 +168,7 @@ struct Shop {
       raftcs::Method<&Shop::new_order>("new_order", "w", "d", "c", "wanted", "quantities"),
       raftcs::Method<&Shop::balance>("balance", "id"),
       raftcs::Method<&Shop::page>("page", "first"),
+      raftcs::Method<&Shop::filtered_page>("filtered_page", "first"),
       raftcs::Method<&Shop::total>("total"),
       raftcs::Method<&Shop::fill_accounts>("fill_accounts", "first", "end"),
       raftcs::Method<&Shop::fill_stock>("fill_stock", "w", "d"),

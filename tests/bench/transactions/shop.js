@@ -79,10 +79,13 @@ class Shop {
 
   balance = query({ args: ints('id'), result: 'int' }, (ctx, { id }) => this.accounts.at(id).cents);
 
-  page = query({ args: ints('first'), result: ['list', Account] }, (ctx, { first }) => {
+  page = query({ args: ints('first'), result: ['list', Account] },
+    (ctx, { first }) => this.accounts.page(100, { start: first }).rows);
+
+  filtered_page = query({ args: ints('first'), result: ['list', Account] }, (ctx, { first }) => {
     const rows = [];
     for (const account of this.accounts.values({ start: first })) {
-      if (rows.push(account) === 100) break;
+      if (account.cents > 0 && rows.push(account) === 100) break;
     }
     return rows;
   });

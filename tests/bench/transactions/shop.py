@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The benchmark's service as a Python plugin. See shop.cpp."""
 import time
+from collections.abc import Sequence
 from dataclasses import make_dataclass
 from itertools import islice
 
@@ -78,8 +79,12 @@ class Shop:
         return self.accounts[id].cents
 
     @query
-    def page(self, first: int) -> list[Account]:
-        return [account for _, account in islice(self.accounts.scan(first), 100)]
+    def page(self, first: int) -> Sequence[Account]:
+        return self.accounts.scan(first).page(100)
+
+    @query
+    def filtered_page(self, first: int) -> list[Account]:
+        return list(islice((row for _, row in self.accounts.scan(first) if row.cents > 0), 100))
 
     @query
     def total(self) -> int:

@@ -116,9 +116,16 @@ func newOrder(tx tx, a orderArgs) (int, error) {
 
 func balance(tx tx, a struct{ ID int }) (int, error) { return accounts.Get(tx, a.ID).Cents, nil }
 
-func page(tx tx, a struct{ First int }) (found []account, _ error) {
+func page(tx tx, a struct{ First int }) ([]account, error) {
+	rows, _ := accounts.Scan(tx, service.Range{Start: a.First}).Page(100)
+	return rows, nil
+}
+
+func filteredPage(tx tx, a struct{ First int }) (found []account, _ error) {
 	for rows := accounts.Scan(tx, service.Range{Start: a.First}); len(found) < 100 && rows.Next(); {
-		found = append(found, *rows.Row)
+		if rows.Row.Cents > 0 {
+			found = append(found, *rows.Row)
+		}
 	}
 	return found, nil
 }
@@ -206,6 +213,7 @@ func main() {
 	service.TableCommand(shop, "new_order", newOrder)
 	service.TableQuery(shop, "balance", balance)
 	service.TableQuery(shop, "page", page)
+	service.TableQuery(shop, "filtered_page", filteredPage)
 	service.TableQuery(shop, "total", total)
 	service.TableCommand(shop, "fill_accounts", fillAccounts)
 	service.TableCommand(shop, "fill_stock", fillStock)

@@ -45,6 +45,7 @@ raftcs::table_service! {
     command new_order(w: i64, d: i64, c: i64, wanted: Vec<i64>, quantities: Vec<i64>) -> i64;
     query balance(id: i64) -> i64;
     query page(first: i64) -> Vec<Account>;
+    query filtered_page(first: i64) -> Vec<Account>;
     query total() -> i64;
     command fill_accounts(first: i64, end: i64) -> ();
     command fill_stock(w: i64, d: i64) -> ();
@@ -130,7 +131,12 @@ impl Shop {
     }
 
     fn page(&self, _: &Context, first: i64) -> Answer<Vec<Account>> {
-        Ok(self.accounts.scan().from(&first).take(100).map(|(_, row)| row.into_inner()).collect())
+        Ok(self.accounts.scan().from(&first).page(100).rows)
+    }
+
+    fn filtered_page(&self, _: &Context, first: i64) -> Answer<Vec<Account>> {
+        let rows = self.accounts.scan().from(&first).map(|(_, row)| row.into_inner());
+        Ok(rows.filter(|row| row.cents > 0).take(100).collect())
     }
 
     fn total(&self, _: &Context) -> Answer<i64> {

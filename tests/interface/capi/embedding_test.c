@@ -247,6 +247,38 @@ static void misuse_is_reported_and_test_data_is_removed(void** state) {
   assert_int_equal(access(data, F_OK), -1);
 }
 
+/* Only an empty queue tells the library that this thread has run its callbacks. */
+static void a_query_leaves_although_its_callback_never_returns(void** state) {
+  (void)state;
+  enum { BATCH = 32, ROUNDS = 40 };
+  raftcs_test_cluster_t* cluster = configure(nodes, 1);
+  start(&nodes[0]);
+  raftcs_queue_t* queue = new_queue();
+  raftcs_client_t* client = NULL;
+  OK(raftcs_server_client(nodes[0].server, NULL, queue, 0, &client, NULL));
+  OK(raftcs_client_open(client));
+  size_t started = 0, answered = 0;
+  for (int round = 0; round < ROUNDS; ++round) {
+    for (int i = round % 2 == 0 ? BATCH : 1; i > 0; --i, ++started)
+      OK(raftcs_client_query(client, "counter", 0, NULL, 0, NULL, NULL));
+    while (answered < started) {
+      /* A nap would outlast the wait of the next query. */
+      for (const time_t end = time(NULL) + PATIENCE_MS / 1000; raftcs_queue_length(queue) == 0;)
+        assert_true(time(NULL) < end);
+      raftcs_event_t* events[BATCH];
+      size_t count = 0;
+      OK(raftcs_queue_next_batch(queue, 0, events, BATCH, &count));
+      for (size_t i = 0; i < count; ++i) {
+        answered += raftcs_event_kind(events[i]) == RAFTCS_EVENT_QUERY_REPLY;
+        expect(events[i], RAFTCS_OK);
+      }
+    }
+  }
+  raftcs_client_destroy(client);
+  raftcs_queue_destroy(queue);
+  destroy(cluster, nodes, 1);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(reads_are_local_with_and_without_a_majority),
@@ -259,6 +291,7 @@ int main(void) {
       cmocka_unit_test(leadership_events_alternate_and_carry_the_term),
       cmocka_unit_test(metrics_need_no_port),
       cmocka_unit_test(waiting_inside_apply_is_refused),
+      cmocka_unit_test(a_query_leaves_although_its_callback_never_returns),
       cmocka_unit_test(misuse_is_reported_and_test_data_is_removed),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

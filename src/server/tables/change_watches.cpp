@@ -130,18 +130,17 @@ void ChangeWatches::restored() {
 }
 
 void ChangeWatches::report(Index applied) {
-  using Phase = Watch::Phase;
   for (Watch& watch : watches_) {
     const NamedService service = lookup_(watch.watched->filter.service);
     if (service.kind == NamedService::Kind::unreadable) continue;
-    if (watch.phase == Phase::starting &&
+    if (watch.phase == Watch::Phase::starting &&
         (applied < watch.first_index || service.kind == NamedService::Kind::not_known))
       continue;
     // Other code may give other results for the same rows.
     if (service.num != watch.service || service.code != watch.code) watch.outdate();
-    if ((watch.phase == Phase::listing && watch.keys.empty()) || !watch.reader->is_ready())
+    if ((watch.phase == Watch::Phase::listing && watch.keys.empty()) || !watch.reader->is_ready())
       continue;
-    if (watch.phase == Phase::listing)
+    if (watch.phase == Watch::Phase::listing)
       watch.reader->receive(
           {TableChanges::Kind::listed, applied, watch.watched, std::exchange(watch.keys, {})});
     else

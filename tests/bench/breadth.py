@@ -9,18 +9,16 @@ time of all the client's threads for one call, in microseconds, in its best batc
 until that has stopped falling, or for 1.5 s. In brackets is the ratio to C++.
 
 Each client is a program in bindings/. For a line `CALL IN_FLIGHT COUNT` on its input, it makes
-those calls, and prints how many items they carried.
+those calls, and prints how many items they carried. The gateway's load comes from http_load.c.
 """
 import argparse
 import base64
-import http.client
 import json
 import subprocess
 import sys
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Callable, NamedTuple
 
@@ -45,6 +43,7 @@ CLIENTS = {
     'go': ('go', ['go', 'build', '-o', '{out}/breadth-go', './breadth'], ['{out}/breadth-go']),
     'rust': (*PROGRAMS['rust'][:2], ['{out}/rust/release/breadth']),
     'java': (*PROGRAMS['java'][:2], ['java', '-cp', '{out}/raftcs.jar:{out}/java', 'Breadth']),
+    'gateway': ('cc', ['cc', '-std=c23', '-O2', 'http_load.c', '-o', '{out}/http'], ['{out}/http']),
 }
 
 
@@ -67,25 +66,20 @@ def start_program(stack: ExitStack, command: list[str], env: dict[str, str]) -> 
     return Client(process.pid, run)
 
 
-def start_gateway(stack: ExitStack, endpoints: str) -> Client:
+def start_gateway(stack: ExitStack, endpoints: str, generator: list[str]) -> Client:
     gateway = stack.enter_context(Gateway(endpoints))
-
-    def connect() -> closing[http.client.HTTPConnection]:
-        return closing(http.client.HTTPConnection('127.0.0.1', gateway.port))
-
-    def ask(connection: http.client.HTTPConnection, call: str, body: bytes) -> bytes:
-        connection.request(*(('PUT', '/v1/kv/key') if call == 'kv_put'
-                             else ('POST', f'/v1/services/breadth/{call}')), body)
-        response = connection.getresponse()
-        content = response.read()
-        assert response.status < 300, content
-        return content
-
     bodies = {'kv_put': b'v' * 256}
-    with connect() as first:
-        for name in ITEMS:
-            value = json.loads(ask(first, f'get_{name}', b''))['result']
-            bodies[f'put_{name}'] = json.dumps([value], separators=(',', ':')).encode()
+
+    def last_reply(call: str, in_flight: int, count: int) -> bytes:
+        target = 'PUT /v1/kv/key' if call == 'kv_put' else f'POST /v1/services/breadth/{call}'
+        body = bodies.get(call, b'')
+        head = f'{target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n'
+        return subprocess.check_output([*generator, *map(str, (gateway.port, in_flight, count))],
+                                       input=head.encode() + body)
+
+    for name in ITEMS:
+        value = json.loads(last_reply(f'get_{name}', 1, 1))['result']
+        bodies[f'put_{name}'] = json.dumps([value], separators=(',', ':')).encode()
 
     def items_in(call: str, reply: bytes) -> int:
         result = 1 if call == 'kv_put' else json.loads(reply)['result']
@@ -94,14 +88,7 @@ def start_gateway(stack: ExitStack, endpoints: str) -> Client:
         return result if isinstance(result, int) else len(result)
 
     def run(call: str, in_flight: int, count: int) -> int:
-        def repeat(_: int) -> set[bytes]:
-            with connect() as connection:
-                return {ask(connection, call, bodies.get(call, b''))
-                        for _ in range(count // in_flight)}
-
-        with ThreadPoolExecutor(in_flight) as pool:
-            replies = set().union(*pool.map(repeat, range(in_flight)))
-        return count * min(items_in(call, each) for each in replies)
+        return count * items_in(call, last_reply(call, in_flight, count))
 
     return Client(gateway.process.pid, run)
 
@@ -138,7 +125,7 @@ def print_table(clients: dict[str, Client], calls: list[str], windows: list[int]
 
 
 def main() -> None:
-    names = [*CLIENTS, 'gateway']
+    names = list(CLIENTS)
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('dir', type=Path, help='for the data and the programs')
@@ -160,9 +147,8 @@ def main() -> None:
         cluster.wait('the service',
                      lambda: cluster.cli('service', 'describe', 'breadth').returncode == 0)
         env['RAFTCS_ENDPOINTS'] = cluster.endpoints()
-        clients = {name: start_program(stack, command, env) for name, command in commands.items()}
-        if 'gateway' in options.clients:
-            clients['gateway'] = start_gateway(stack, cluster.endpoints())
+        clients = {name: start_gateway(stack, cluster.endpoints(), command) if name == 'gateway'
+                   else start_program(stack, command, env) for name, command in commands.items()}
         print_table(clients, options.calls, options.in_flight)
 
 

@@ -29,6 +29,7 @@ constexpr std::chrono::seconds kIdleTime{60};
 constexpr std::chrono::seconds kTransferTime{60};  // a body, or an answer
 constexpr std::chrono::seconds kLastBytesTime{10};
 constexpr size_t kPartBytes = 64 << 10;
+constexpr size_t kKeptBufferBytesMax = 4 << 10;
 
 std::string_view view(boost::beast::string_view text) { return {text.data(), text.size()}; }
 
@@ -247,7 +248,14 @@ class Connection : public ConnectionLimiter::Member,
     http::async_read_some(*stream_, buffer_, *parser_, [self = self()](const Error& error, size_t) {
       if (error) return self->is_open() ? self->refuse(answer_to(error)) : void();
       self->around_.crowd.set_bytes(*self, self->parser_->get().body().size());
-      if (!self->parser_->is_done()) return self->read_body();
+      // Beast reads what fits into the buffer, or else 512 bytes. The buffer grows only with the
+      // body, which counts towards the limit on all connections.
+      const size_t part_bytes = std::min(self->parser_->get().body().size(), kPartBytes);
+      if (!self->parser_->is_done()) {
+        self->buffer_.reserve(part_bytes);
+        return self->read_body();
+      }
+      if (self->buffer_.capacity() > kKeptBufferBytesMax) self->buffer_.shrink_to_fit();
       auto refused = self->around_.gateway.authorize(&self->request_);
       refused ? self->refuse(std::move(*refused)) : self->run();
     });

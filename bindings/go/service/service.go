@@ -224,7 +224,7 @@ func (m Method[A, R]) CallWithIndex(ctx context.Context, client *raftcs.Client,
 	default:
 		reply, err = client.Query(ctx, m.service, payload)
 	}
-	result, err := decodeReply[R](m.declared, reply, err)
+	result, err := decodeWith[R]((*values.Codec).TakeResult, m.declared, reply, err)
 	return result, reply.Index, err
 }
 
@@ -241,6 +241,11 @@ func (m Method[A, R]) encode(args A) ([]byte, error) {
 }
 
 func decodeReply[R any](m *method, reply raftcs.Reply, err error) (R, error) {
+	return decodeWith[R]((*values.Codec).DecodeResult, m, reply, err)
+}
+
+func decodeWith[R any](decode func(*values.Codec, []byte, reflect.Value) error, m *method,
+	reply raftcs.Reply, err error) (R, error) {
 	var result R
 	if err == nil && reply.AppCode == BadResult {
 		err = m.badResult(BadResult, "")
@@ -250,7 +255,7 @@ func decodeReply[R any](m *method, reply raftcs.Reply, err error) (R, error) {
 	if err != nil || m.Result == "nil" {
 		return result, err
 	}
-	if err = m.result.DecodeResult(reply.Data, reflect.ValueOf(&result).Elem()); err != nil {
+	if err = decode(m.result, reply.Data, reflect.ValueOf(&result).Elem()); err != nil {
 		err = m.badResult(0, ": "+err.Error())
 	}
 	return result, err

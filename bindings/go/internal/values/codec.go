@@ -3,6 +3,7 @@
 package values
 
 import (
+	"math"
 	"reflect"
 	"unicode/utf8"
 	"unsafe"
@@ -147,7 +148,17 @@ func (c *Codec) Read(in *msgpack.Reader, out reflect.Value) error {
 
 // DecodeResult stores a reply in out, as Parse and DecodeTyped do.
 func (c *Codec) DecodeResult(data []byte, out reflect.Value) error {
-	if in := msgpack.NewReader(data); c.readUsual(&in, out) && len(in.Rest()) == 0 {
+	return c.decodeResult(data, out, math.MaxInt)
+}
+
+// TakeResult is DecodeResult for data that has no other user. A []byte that is most of it is not
+// copied.
+func (c *Codec) TakeResult(data []byte, out reflect.Value) error {
+	return c.decodeResult(data, out, len(data)/2+1)
+}
+
+func (c *Codec) decodeResult(data []byte, out reflect.Value, sharedBytesMin int) error {
+	if in := msgpack.NewReader(data); c.readUsual(&in, out, sharedBytesMin) && len(in.Rest()) == 0 {
 		return nil
 	}
 	out.Set(reflect.Zero(out.Type()))
@@ -159,7 +170,7 @@ func (c *Codec) DecodeResult(data []byte, out reflect.Value) error {
 }
 
 // readUsual reads what a service of the same type sends: each field by name, in the declared order.
-func (c *Codec) readUsual(in *msgpack.Reader, out reflect.Value) bool {
+func (c *Codec) readUsual(in *msgpack.Reader, out reflect.Value, sharedBytesMin int) bool {
 	switch {
 	case c.kind == reflect.Int:
 		number := in.Int()
@@ -182,7 +193,7 @@ func (c *Codec) readUsual(in *msgpack.Reader, out reflect.Value) bool {
 			return in.Err() == nil
 		}
 		for i := 0; i < count; i++ {
-			if !c.item.readUsual(in, out.Index(i)) {
+			if !c.item.readUsual(in, out.Index(i), sharedBytesMin) {
 				return false
 			}
 		}
@@ -192,12 +203,17 @@ func (c *Codec) readUsual(in *msgpack.Reader, out reflect.Value) bool {
 			return false
 		}
 		for _, field := range c.fields {
-			if !in.SkipIf(field.key) || !field.readUsual(in, out.Field(field.index)) {
+			if !in.SkipIf(field.key) || !field.readUsual(in, out.Field(field.index), sharedBytesMin) {
 				return false
 			}
 		}
 		return in.Err() == nil
 	}
 	parsed := in.Parsed()
+	if data, _ := parsed.([]byte); len(data) >= sharedBytesMin && isBytes(out.Type()) &&
+		formatOf(out.Type()) == "" {
+		out.SetBytes(data[:len(data):len(data)])
+		return true
+	}
 	return in.Err() == nil && DecodeTyped(parsed, out) == nil
 }

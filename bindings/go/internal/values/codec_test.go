@@ -119,6 +119,23 @@ func TestALongResultTakesFewAllocations(t *testing.T) {
 	}
 }
 
+func TestOnlyBytesThatAreMostOfATakenResultShareItsMemory(t *testing.T) {
+	type file struct{ Content, Hash []byte }
+	sent := file{bytes.Repeat([]byte{1}, 100), []byte{2}}
+	data, _ := EncodeTyped(reflect.ValueOf(sent))
+	var copied, taken file
+	codec := NewCodec(reflect.TypeOf(sent))
+	_ = codec.DecodeResult(data, reflect.ValueOf(&copied).Elem())
+	_ = codec.TakeResult(data, reflect.ValueOf(&taken).Elem())
+	if !reflect.DeepEqual(taken, sent) || cap(taken.Content) != len(sent.Content) {
+		t.Fatalf("got %v", taken)
+	}
+	copy(data, make([]byte, len(data)))
+	if !reflect.DeepEqual(copied, sent) || taken.Content[0] != 0 || taken.Hash[0] != 2 {
+		t.Fatalf("copied %v, and took %v", copied, taken)
+	}
+}
+
 func TestIntegersHaveTheirShortestForm(t *testing.T) {
 	for number, want := range map[int64]string{
 		-32: "e0", -33: "d0df", -128: "d080", -129: "d1ff7f", -32768: "d18000", -32769: "d2ffff7fff",

@@ -167,8 +167,8 @@ class Applier {
 
   // decoupled_ops.cpp
   void begin_apart(Service& service);
-  static void give(Service& service, const Op& op);
-  static void tell(Service& service, const Op& news);
+  void give(Service& service, const Op& op);
+  void tell(Service& service, const Op& news);
   void track_writers(Service& service);
   MeetSessions all_sessions(const Service& service) const;
   Status meet(const MeetSessions::Met& met);

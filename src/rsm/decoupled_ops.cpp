@@ -47,6 +47,7 @@ void Applier::track_writers(Service& service) {
   Writers& writers = service.apart->writers.emplace();
   s_.sessions.for_each([&](const Session& s) { writers.sessions.insert(s.num); });
   writers.tick_at = now_ + kIdleTickNs;
+  s_.note_busy(service.num);
 }
 
 void Applier::begin_apart(Service& service) {
@@ -63,7 +64,10 @@ void Applier::begin_apart(Service& service) {
   work.add(all_sessions(service));
 }
 
-void Applier::give(Service& service, const Op& op) { service.apart->next.add(op); }
+void Applier::give(Service& service, const Op& op) {
+  s_.note_busy(service.num);
+  service.apart->next.add(op);
+}
 
 // Queues a session event or tick. A stalled service gets none, because they would only pile up. It
 // receives the full list of sessions when it resumes.
@@ -102,6 +106,7 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
       give(service, MeetSessions{{{op.session, session->connected, session->capabilities}}});
     apart.writers->tick_at = now_ + kIdleTickNs;
   }
+  if (apart.next.empty()) s_.note_busy(service.num);
   if (apart.next.empty() && !apart.work.empty())  // preallocate: batch sizes are similar
     apart.next = OpsWriter(apart.work.back().bytes());
   const RequestId number(++apart.commands);
@@ -126,8 +131,14 @@ void Applier::tell_taken(const Session& session, PushId up_to) {
 }
 
 void Applier::hand_out_work(const raft::Entry& entry) {
-  for (Service* service : s_.without_tables) {
-    if (service->apart == nullptr) continue;
+  if (now_ >= s_.visit_all_at) {
+    s_.visit_all_at = LogTime::never();
+    for (const Service* service : s_.without_tables)
+      if (service->apart != nullptr) s_.note_busy(service->num);
+  }
+  for (const ServiceNum num : s_.busy_decoupled) {
+    Service* service = s_.service(num);
+    if (service == nullptr) continue;
     Apart& apart = *service->apart;
     if (!apart.stands && !s_.replays && !apart.open.empty() &&
         now_ - apart.open.front().time >= kStandsAfterNs) {
@@ -138,6 +149,7 @@ void Applier::hand_out_work(const raft::Entry& entry) {
       apart.writers->tick_at = LogTime::never();
       tell(*service, Tick{});
     }
+    if (apart.writers) s_.visit_all_at = std::min(s_.visit_all_at, apart.writers->tick_at);
     if (apart.next.empty()) continue;
     raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take_copy()};
     apart.next = OpsWriter();
@@ -145,6 +157,10 @@ void Applier::hand_out_work(const raft::Entry& entry) {
                           apart.add_work(std::move(work), service->num, s_.backlog_store),
                           askers_of(apart, entry.index), entry.index <= service->early_until()});
   }
+  std::erase_if(s_.busy_decoupled, [this](ServiceNum num) {
+    const Service* service = s_.service(num);
+    return service == nullptr || service->apart->open.empty();
+  });
 }
 
 void Applier::tell_in_doubt(const Apart& apart) {

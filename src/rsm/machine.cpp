@@ -275,8 +275,7 @@ LogTime Machine::time() const { return impl_->state.time; }
 LogTime Machine::next_timer() const {
   LogTime next = LogTime::never();
   if (!impl_->applier.failed().is_ok()) return next;
-  for (const Service* s : impl_->state.without_tables) {
-    if (s->apart != nullptr) continue;
+  for (const Service* s : impl_->state.inline_services) {
     LogTime at;
     std::string what;
     // Now, if it cannot say: a leader then proposes a Tick, at which its failure shows.
@@ -286,10 +285,8 @@ LogTime Machine::next_timer() const {
   return next;
 }
 bool Machine::wants_presence() const {
-  for (const Service* s : impl_->state.without_tables)
-    if (s->apart == nullptr &&
-        function_of(*s->type, &raftcs_sm_type_t::session_presence) != nullptr)
-      return true;
+  for (const Service* s : impl_->state.inline_services)
+    if (function_of(*s->type, &raftcs_sm_type_t::session_presence) != nullptr) return true;
   return false;
 }
 uint64_t Machine::pushes_dropped() const { return impl_->state.pushes_dropped; }

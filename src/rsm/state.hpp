@@ -44,6 +44,11 @@ struct State {
   std::set<ServiceNum> changed_tables;    // since they were last pinned
   std::set<ServiceNum> untrimmed_tables;  // Store::trim() may have work
   std::vector<Service*> without_tables;   // in the order of `services`
+  std::vector<Service*> inline_services;  // those of them that are not decoupled
+  // The decoupled services that have work from this entry or open commands, sorted. The others are
+  // visited only from `visit_all_at` on, when the tick of one may be due.
+  std::vector<ServiceNum> busy_decoupled;
+  LogTime visit_all_at{};
 
   BacklogStore* backlog_store = nullptr;  // not replicated; may be null
 
@@ -85,6 +90,13 @@ struct State {
     without_tables.clear();
     for (const auto& each : services)
       if (!each->has_tables) without_tables.push_back(each.get());
+    inline_services = without_tables;
+    std::erase_if(inline_services, [](const Service* each) { return each->apart != nullptr; });
+    visit_all_at = {};
+  }
+  void note_busy(ServiceNum num) {
+    const auto at = std::ranges::lower_bound(busy_decoupled, num);
+    if (at == busy_decoupled.end() || *at != num) busy_decoupled.insert(at, num);
   }
   void note_all_tables_changed() {
     for (const auto& each : services)

@@ -45,9 +45,9 @@ void update_engine_view(const NodeState& node, Replicas& replicas, EngineView* e
   if (engine->instance != replica->shared()) engine->instance = replica->shared();
   if (engine->fence == nullptr) engine->fence = replicas.read_fence(engine->num);
   const Backlog::Item* const waiting = replica->backlog().next();
-  engine->executed = waiting != nullptr ? waiting->entry.index.prev() : node.applied;
+  engine->lag.reset();
   // Another member may have shown the time of any entry up to `executed`, also of other services.
-  engine->log_time = waiting != nullptr ? waiting->entry.time : node.applied_time;
+  if (waiting != nullptr) engine->lag = {waiting->entry.index.prev(), waiting->entry.time};
   engine->logged = replica->logged_replies();
 }
 
@@ -63,6 +63,25 @@ void list_engines(const NodeState& node, EnginesView* view) {
       view->engines.insert(before.extract(known));
     else
       view->engines.emplace(name, EngineView{info.num, info.type});
+  }
+  view->names.clear();
+  for (const auto& [name, engine] : view->engines) view->names[engine.num] = name;
+}
+
+void update_changed_engines(const NodeState& node, Replicas& replicas, EnginesView* view) {
+  const uint64_t seen = std::exchange(view->replicas_revision, replicas.totals().revision());
+  const std::pair facts(replicas.has_joined(), node.is_alone());
+  if (view->services_revision != node.services_revision ||
+      facts != std::pair(view->has_joined, view->is_alone)) {
+    std::tie(view->has_joined, view->is_alone) = facts;
+    list_engines(node, view);
+    for (auto& [name, engine] : view->engines) update_engine_view(node, replicas, &engine);
+    ++view->revision;
+  } else if (seen != view->replicas_revision) {
+    for (const ServiceNum service : replicas.totals().changed_since(seen))
+      if (const auto name = view->names.find(service); name != view->names.end())
+        update_engine_view(node, replicas, &view->engines.at(name->second));
+    ++view->revision;
   }
 }
 
@@ -82,11 +101,11 @@ bool knows_services(const NodeState& node) {
 
 void update_engines(const NodeState& node, const Freshness& freshness, Replicas& replicas,
                     EnginesView* view) {
-  if (view->services_revision != node.services_revision) list_engines(node, view);
-  for (auto& [name, engine] : view->engines) update_engine_view(node, replicas, &engine);
+  update_changed_engines(node, replicas, view);
   view->status = status_for_reads(node);
   view->knows_services = knows_services(node);
   view->applied = node.applied;
+  view->applied_time = node.applied_time;
   view->committed = node.raft.commit_index();
   view->may_read_time = node.uses_time_of_day || !view->knows_services;
   const bool may_use_lease = node.serving() && !node.awaits_time_of_day();

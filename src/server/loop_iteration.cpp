@@ -40,7 +40,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     if (reads_.want_round()) reads_.refresh_time();
     sessions_.propose(now);
     begin_read_round(now);
-    log_retention_.turn();
+    log_retention_.turn(services_.replicas.totals()[ReplicaTotals::kDirectoryBytes]);
     run_raft(now);
     reads_.committed();
     roles_changed(now);

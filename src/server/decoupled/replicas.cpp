@@ -17,6 +17,32 @@ const ServiceReplica* Replicas::find(ServiceNum service) const {
   return found == replicas_.end() ? nullptr : &found->second;
 }
 
+void Replicas::advance(ServiceNum service, ServiceReplica& replica) {
+  replica.advance();
+  update_totals(service, replica);
+}
+
+void Replicas::update_totals(ServiceNum service, const ServiceReplica& replica) {
+  using enum ReplicaTotals::Sum;
+  const CheckpointSet& checkpoints = replica.checkpoints();
+  const Wishes wishes = replica.wishes();
+  ReplicaTotals::Share share{.next = replica.next(), .timer = wishes.next_timer};
+  share.sums[kUnproposed] = replica.has_unproposed();
+  share.sums[kWantPresence] = wishes.presence;
+  share.sums[kWantSnapshot] = checkpoints.wants_snapshot(false) || replica.engine_needs_snapshot();
+  share.sums[kWantSnapshotForSpace] = checkpoints.wants_snapshot(true);
+  if (checkpoints.has_directory()) {
+    share.sums[kSuperseded] = checkpoints.has_superseded();
+    share.sums[kSupersededBytes] = checkpoints.superseded_bytes();
+    share.sums[kBacklogBytes] = replica.backlog().bytes();
+    share.sums[kDueBytes] = checkpoints.directory_due_bytes();
+    if (const auto state = node_.state_files.find(service);
+        state != node_.state_files.end() && state->second.kind == files::CheckpointKind::directory)
+      share.sums[kDirectoryBytes] = state->second.bytes;
+  }
+  totals_.set(service, share);
+}
+
 // --- events -------------------------------------------------------------------------------------
 
 void Replicas::start(const rsm::Beginning& from) {
@@ -25,7 +51,7 @@ void Replicas::start(const rsm::Beginning& from) {
   if (!is_new) replica.reset(from);
   for (const auto& [holder, oldest] : pins_)
     if (oldest.contains(from.service)) replica.checkpoints().pin(holder, oldest.at(from.service));
-  replica.advance();
+  advance(from.service, replica);
 }
 
 void Replicas::drop(ServiceNum service) {
@@ -33,6 +59,8 @@ void Replicas::drop(ServiceNum service) {
   if (replica == nullptr) return;
   if (replica->checkpoints().has_directory()) node_.out.apply.push_back(ApplyBacklogLimit{service});
   replicas_.erase(service);
+  totals_.erase(service);
+  check_snapshot_references();
   ServiceReplica::unpublish(node_, service);
   read_fences_.erase(service);
   context_.lags.forget(service);
@@ -70,6 +98,7 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services, uint64_t se
         early().given(each.service, entry, {}, entry.index <= each.early_until);
   }
   snapshot_backlog_bytes_ = directory_backlogs().bytes;
+  check_snapshot_references();
 }
 
 void Replicas::applied(const ApplyDone& done) {
@@ -108,7 +137,7 @@ void Replicas::executed(ServiceNum service, ServiceDone& done) {
   if (is_current) found->second.executed(done);
   screen(done.queries);  // they ran before the failure
   if (is_current && done.failure) found->second.failed(*done.failure);
-  if (is_current) found->second.advance();
+  if (is_current) advance(service, found->second);
   if (!is_current) done.files_lost = files::Lost::no;
   if (!done.unanswered.empty()) retry_or_refuse(service, done);
 }
@@ -175,16 +204,24 @@ void Replicas::save_lags_at(NodeId follower, const wire::PeerContact& contact, M
 }
 
 void Replicas::began_serving() {
-  for (auto& [service, replica] : replicas_) replica.began_serving();
+  for (auto& [service, replica] : replicas_) {
+    replica.began_serving();
+    update_totals(service, replica);
+  }
 }
 
 // A leader may stop serving for a while, as when it waits for a plugin.
 void Replicas::turn() {
-  for (auto& [service, replica] : replicas_) replica.propose_replies();
+  if (totals_[ReplicaTotals::kUnproposed] == 0 || !node_.serving()) return;
+  for (auto& [service, replica] : replicas_) {
+    if (!replica.has_unproposed()) continue;
+    replica.propose_replies();
+    if (!replica.has_unproposed()) update_totals(service, replica);
+  }
 }
 
 void Replicas::tick() {
-  for (auto& [service, replica] : replicas_) replica.advance();
+  for (auto& [service, replica] : replicas_) advance(service, replica);
   if (node_.now < sweep_again_at_) return;
   sweep_again_at_ = Mono::never();
   sweep_dropped();
@@ -195,18 +232,9 @@ bool Replicas::is_any_behind() const {
   return std::ranges::any_of(replicas_, [](const auto& each) { return each.second.is_behind(); });
 }
 
-Mono Replicas::next() const {
-  Mono at = sweep_again_at_;
-  for (const auto& [service, replica] : replicas_) at = std::min(at, replica.next());
-  return at;
-}
-
 Wishes Replicas::with(Wishes others) const {
-  for (const auto& [service, replica] : replicas_) {
-    const Wishes own = replica.wishes();
-    others = {std::min(others.next_timer, own.next_timer), others.presence || own.presence};
-  }
-  return others;
+  return {std::min(others.next_timer, totals_.timer()),
+          others.presence || totals_[ReplicaTotals::kWantPresence] != 0};
 }
 
 // --- node snapshots and other pins --------------------------------------------------------------
@@ -216,7 +244,7 @@ void Replicas::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
   for (auto& [service, replica] : replicas_) {
     replica.checkpoints().unpin(holder);
     if (oldest.contains(service)) replica.checkpoints().pin(holder, oldest.at(service));
-    replica.advance();
+    advance(service, replica);
   }
   pins_[holder] = std::move(oldest);
 }
@@ -225,7 +253,7 @@ void Replicas::hold(std::map<ServiceNum, std::set<Index>> checkpoints) {
   if (context_.held == checkpoints) return;
   context_.held = std::move(checkpoints);
   for (auto& [service, replica] : replicas_)
-    if (replica.checkpoints().directory()) replica.advance();
+    if (replica.checkpoints().directory()) advance(service, replica);
 }
 
 void Replicas::snapshot_begins(const std::map<ServiceNum, Index>& checkpoints) {
@@ -237,33 +265,31 @@ void Replicas::snapshot_written() {
   snapshot_backlog_bytes_ = next_snapshot_backlog_bytes_;
   if (auto next = pins_.extract(Pin::next_snapshot))
     pins_[Pin::node_snapshot] = std::move(next.mapped());
+  check_snapshot_references();
   for (auto& [service, replica] : replicas_) replica.checkpoints().snapshot_written();
   tick();
 }
 
 bool Replicas::wants_snapshot() const {
-  // No other member can install a snapshot that references the files of a dropped service.
-  if (const auto last = pins_.find(Pin::node_snapshot); last != pins_.end())
-    for (const auto& [service, at] : last->second)
-      if (at && !replicas_.contains(service)) return true;
-  return std::any_of(replicas_.begin(), replicas_.end(), [this](const auto& each) {
-    return each.second.checkpoints().wants_snapshot(node_.has(Trouble::no_space)) ||
-           each.second.engine_needs_snapshot();
-  });
+  return has_dropped_from_snapshot_ || totals_[ReplicaTotals::kWantSnapshot] != 0 ||
+         (node_.has(Trouble::no_space) && totals_[ReplicaTotals::kWantSnapshotForSpace] != 0);
+}
+
+// No other member can install a snapshot that references the files of a dropped service.
+void Replicas::check_snapshot_references() {
+  const auto last = pins_.find(Pin::node_snapshot);
+  has_dropped_from_snapshot_ =
+      last != pins_.end() && std::ranges::any_of(last->second, [this](const auto& pinned) {
+        return pinned.second && !replicas_.contains(pinned.first);
+      });
 }
 
 DirectoryBacklogs Replicas::directory_backlogs() const {
-  DirectoryBacklogs all;
-  all.in_snapshot_bytes = snapshot_backlog_bytes_;
-  for (const auto& [service, replica] : replicas_) {
-    const CheckpointSet& checkpoints = replica.checkpoints();
-    if (!checkpoints.has_directory()) continue;
-    all.bytes += replica.backlog().bytes();
-    all.due_bytes += checkpoints.directory_due_bytes();
-    all.has_superseded = all.has_superseded || checkpoints.has_superseded();
-    all.superseded_bytes += checkpoints.superseded_bytes();
-  }
-  return all;
+  return {.bytes = totals_[ReplicaTotals::kBacklogBytes],
+          .in_snapshot_bytes = snapshot_backlog_bytes_,
+          .due_bytes = totals_[ReplicaTotals::kDueBytes],
+          .has_superseded = totals_[ReplicaTotals::kSuperseded] != 0,
+          .superseded_bytes = totals_[ReplicaTotals::kSupersededBytes]};
 }
 
 // --- libraries of plugins -----------------------------------------------------------------------

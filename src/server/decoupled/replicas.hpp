@@ -2,10 +2,12 @@
 // each event to the ServiceReplica that it concerns, and answers questions about all of them.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
 
+#include "server/decoupled/replica_totals.hpp"
 #include "server/decoupled/service_replica.hpp"
 #include "server/decoupled/snapshot_timing.hpp"
 
@@ -17,6 +19,7 @@ class Replicas {
 
   EarlyReplies& early() { return context_.early; }
   const ServiceReplica* find(ServiceNum service) const;
+  const ReplicaTotals& totals() const { return totals_; }
 
   void applied(const ApplyDone& done);
   // Leaves the query results that the caller has to send in done.queries.
@@ -32,7 +35,7 @@ class Replicas {
   // Queries pass through the apply thread only while it has entries that they may need to see.
   void ask_at_once();
   void tick();
-  Mono next() const;
+  Mono next() const { return std::min(sweep_again_at_, totals_.next()); }
   bool is_any_behind() const;  // a healthy one has a large backlog, which it is working off
   Wishes with(Wishes others) const;
 
@@ -89,6 +92,7 @@ class Replicas {
   void screen(std::vector<QueryDone>& queries);
 
   // For direct reads.
+  bool has_joined() const { return context_.has_joined(); }
   const std::shared_ptr<ReadFence>& read_fence(ServiceNum service);
   void instance_released(ServiceNum service);  // a read has kept it after it was discarded
 
@@ -98,12 +102,16 @@ class Replicas {
     const auto found = replicas_.find(service);
     if (found == replicas_.end()) return;
     event(found->second);
-    found->second.advance();
+    advance(service, found->second);
   }
+  // One of these must follow each change of a replica.
+  void advance(ServiceNum service, ServiceReplica& replica);
+  void update_totals(ServiceNum service, const ServiceReplica& replica);
   void restored(const std::vector<rsm::Beginning>& services, uint64_t services_made);
   void start(const rsm::Beginning& from);
   void drop(ServiceNum service);
   void sweep_dropped();
+  void check_snapshot_references();
   void ask(std::vector<QueryItem> items);
   void retry_or_refuse(ServiceNum service, ServiceDone& done);
   bool was_committed_since_start(Index entry) const;  // false if that is unknown
@@ -112,8 +120,10 @@ class Replicas {
   NodeState& node_;
   ReplicaContext context_;
   std::map<ServiceNum, ServiceReplica> replicas_;
+  ReplicaTotals totals_;
   std::map<ServiceNum, std::shared_ptr<ReadFence>> read_fences_;
   std::map<Pin, std::map<ServiceNum, Index>> pins_;  // also of services that have no replica now
+  bool has_dropped_from_snapshot_ = false;
   ServiceNum condemned_;
   Mono sweep_again_at_ = Mono::never();  // after a deletion has failed
   // The backlogs of directories in the node's snapshot, and in the one that is being written.

@@ -57,6 +57,13 @@ PluginFile ReplicaContext::plugin_file(const std::string& type) const {
   return {};
 }
 
+bool ReplicaContext::has_joined() const {
+  const raft::Member* self =
+      raft::find_member(node.raft.membership_at(node.applied), node.identity.node);
+  return self != nullptr && !node.is_restoring() &&
+         (self->incarnation.is_zero() || self->incarnation == node.identity.incarnation);
+}
+
 // --- phases -------------------------------------------------------------------------------------
 
 ServiceReplica::ServiceReplica(ReplicaContext& context, const rsm::Beginning& from)
@@ -328,11 +335,7 @@ LoggedReplies ServiceReplica::logged_replies() const {
   const Index settled = unlogged.empty()
                             ? backlog_.applied()
                             : std::min(backlog_.applied(), unlogged.front().entry.prev());
-  const raft::Member* self =
-      raft::find_member(node_.raft.membership_at(node_.applied), node_.identity.node);
-  return {replies_.answered(), settled,
-          self != nullptr && !node_.is_restoring() &&
-              (self->incarnation.is_zero() || self->incarnation == node_.identity.incarnation)};
+  return {replies_.answered(), settled, context_.has_joined()};
 }
 
 Status ServiceReplica::check_skip(Index entry) const {

@@ -38,6 +38,7 @@ struct ReplicaContext {  // shared by all replicas of the node
 
   const rsm::ServiceInfo& info(ServiceNum service) const;
   PluginFile plugin_file(const std::string& type) const;
+  bool has_joined() const;  // see LoggedReplies
 };
 
 class ServiceReplica {
@@ -76,6 +77,7 @@ class ServiceReplica {
   // Takes the steps that are due, and publishes the replica's health.
   void advance();
   void propose_replies();  // proposes the replies that were held back
+  bool has_unproposed() const { return instance_.has_unproposed; }
   Mono next() const { return next_; }
 
   ReplicaPhase phase() const { return static_cast<ReplicaPhase>(phase_.index()); }

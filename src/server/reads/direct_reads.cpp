@@ -38,11 +38,13 @@ raftcs_status_t begin_read(const EnginesView& view, const DirectRead& read,
   const EngineView& engine = found->second;
   if (!read.type.empty() && read.type != engine.type) return RAFTCS_ERR_INVALID_ARGUMENT;
   if (engine.status != RAFTCS_OK) return engine.status;
-  const Index executed = RCS_MUTANT("DR-01") ? view.applied : engine.executed;
+  const auto [reached, log_time] =
+      engine.lag.value_or(EngineView::Lag{view.applied, view.applied_time});
+  const Index executed = RCS_MUTANT("DR-01") ? view.applied : reached;
   if (!needed || executed < *needed || !engine.instance->is_open() ||
       !engine.fence->is_open(engine.instance->begun(), engine.logged))
     return RAFTCS_ERR_BUSY;
-  *out = {engine.num, engine.instance, engine.log_time};
+  *out = {engine.num, engine.instance, log_time};
   return RAFTCS_OK;
 }
 
@@ -73,10 +75,13 @@ bool ReadBarriers::add(const EnginesView& view, const DirectRead& read, BarrierD
   if (pending_.size() >= kBarriersMax) return false;
   Barrier barrier{std::string(read.service), std::string(read.type), read, std::move(done), {}};
   barrier.read.service = barrier.read.type = {};
+  wants_time_ = view.may_read_time;
   if (try_to_end(view, barrier, clock)) return true;
   if (std::holds_alternative<Unasked>(barrier.needed)) ask_at_ = Mono();
   next_ = std::min(next_, read.deadline);
-  pending_.push_back(std::move(barrier));
+  without_index_ += barrier.lacks_index() ? 1 : 0;
+  pending_.emplace(++added_, std::move(barrier));
+  deadlines_.emplace(read.deadline, added_);
   return true;
 }
 
@@ -86,17 +91,16 @@ void ReadBarriers::ask(Mono now, uint64_t* tickets, LocalNews* news) {
   news->ticket = ticket_ = ++*tickets;
   news->wants_time = news->wants_time || wants_time_;
   const Asked asked{RCS_MUTANT("DR-02-ticket") ? ticket_ - 1 : ticket_};
-  for (Barrier& barrier : pending_)
-    if (std::holds_alternative<Unasked>(barrier.needed)) barrier.needed = asked;
+  for (auto at = pending_.upper_bound(std::exchange(asked_, added_)); at != pending_.end(); ++at)
+    if (std::holds_alternative<Unasked>(at->second.needed)) at->second.needed = asked;
 }
 
 // The needed index is fixed once it is known, or a busy log would starve the barrier.
 bool ReadBarriers::try_to_end(const EnginesView& view, Barrier& barrier, Mono clock) {
-  wants_time_ = view.may_read_time;
   DirectRead read = barrier.read;
   read.service = barrier.service;
   read.type = barrier.type;
-  if (!std::holds_alternative<Index>(barrier.needed))
+  if (barrier.lacks_index())
     if (const auto known = needed_index(view, read, clock)) barrier.needed = known->index;
   const auto* const needed = std::get_if<Index>(&barrier.needed);
   ReadPermit permit;
@@ -109,22 +113,32 @@ bool ReadBarriers::try_to_end(const EnginesView& view, Barrier& barrier, Mono cl
   return true;
 }
 
+ReadBarriers::Pending::iterator ReadBarriers::erase(Pending::iterator barrier) {
+  without_index_ -= barrier->second.lacks_index() ? 1 : 0;
+  deadlines_.erase({barrier->second.read.deadline, barrier->first});
+  return pending_.erase(barrier);
+}
+
+// Each new barrier brings an iteration, which must not visit all the others again.
 void ReadBarriers::step(const LocalView& view, Mono now, Mono clock) {
-  bool awaits_ticket = false;
-  next_ = Mono::never();
-  std::erase_if(pending_, [&](Barrier& barrier) {
+  wants_time_ = view.direct.may_read_time;
+  if (const auto facts = barrier_facts_of(view); std::exchange(facts_, facts) != facts) tried_ = 0;
+  for (auto at = pending_.upper_bound(std::exchange(tried_, added_)); at != pending_.end();) {
+    Barrier& barrier = at->second;
+    const bool lacked_index = barrier.lacks_index();
     const auto* const asked = std::get_if<Asked>(&barrier.needed);
     if (asked != nullptr && view.granted >= asked->ticket) barrier.needed = view.granted_index;
-    if (try_to_end(view.direct, barrier, clock)) return true;
-    if (now >= barrier.read.deadline) {
-      ended_.push_back({std::move(barrier.done), RAFTCS_ERR_TIMED_OUT, {}});
-      return true;
-    }
-    awaits_ticket = awaits_ticket || !std::holds_alternative<Index>(barrier.needed);
-    next_ = std::min(next_, barrier.read.deadline);
-    return false;
-  });
-  if (!awaits_ticket)
+    const bool is_over = try_to_end(view.direct, barrier, clock);
+    if (lacked_index && !barrier.lacks_index()) --without_index_;
+    at = is_over ? erase(at) : std::next(at);
+  }
+  while (!deadlines_.empty() && now >= deadlines_.begin()->first) {
+    const auto overdue = pending_.find(deadlines_.begin()->second);
+    ended_.push_back({std::move(overdue->second.done), RAFTCS_ERR_TIMED_OUT, {}});
+    erase(overdue);
+  }
+  next_ = deadlines_.empty() ? Mono::never() : deadlines_.begin()->first;
+  if (without_index_ == 0)
     ask_at_ = Mono::never();
   else if (view.refused >= ticket_)
     ask_at_ = std::min(ask_at_, now + kAskForTicketAgainNs);
@@ -132,8 +146,8 @@ void ReadBarriers::step(const LocalView& view, Mono now, Mono clock) {
 }
 
 void ReadBarriers::close() {
-  for (Barrier& barrier : std::exchange(pending_, {}))
-    ended_.push_back({std::move(barrier.done), RAFTCS_ERR_CLOSED, {}});
+  for (auto at = pending_.begin(); at != pending_.end(); at = erase(at))
+    ended_.push_back({std::move(at->second.done), RAFTCS_ERR_CLOSED, {}});
   ask_at_ = next_ = Mono::never();
 }
 

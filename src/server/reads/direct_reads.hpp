@@ -12,10 +12,13 @@
 // Threads: none. QueryBoard serialises the calls, and the read itself runs between them.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -44,6 +47,14 @@ raftcs_status_t begin_read(const EnginesView& view, const DirectRead& read,
 // Returns the status for the caller. Requires: the read has run.
 raftcs_status_t end_read(const EnginesView& view, std::string_view service,
                          const ReadPermit& permit, const ReadOutcome& outcome, LocalNews* news);
+
+// All in a view that can end a barrier. Time alone cannot, except through its deadline.
+inline auto barrier_facts_of(const LocalView& view) {
+  const EnginesView& direct = view.direct;
+  return std::tuple(view.granted, direct.status, direct.revision, direct.knows_services,
+                    direct.applied, direct.committed, direct.lease_until, direct.fresh_as_of,
+                    direct.fresh);
+}
 
 // Waits for instances to become current, without a thread.
 class ReadBarriers {
@@ -75,10 +86,20 @@ class ReadBarriers {
     DirectRead read;  // without those two
     BarrierDone done;
     std::variant<Unasked, Asked, Index> needed;
-  };
-  bool try_to_end(const EnginesView& view, Barrier& barrier, Mono clock);
 
-  std::vector<Barrier> pending_;
+    bool lacks_index() const { return !std::holds_alternative<Index>(needed); }
+  };
+  using Pending = std::map<uint64_t, Barrier>;  // by serial number
+  bool try_to_end(const EnginesView& view, Barrier& barrier, Mono clock);
+  Pending::iterator erase(Pending::iterator barrier);
+
+  Pending pending_;
+  std::set<std::pair<Mono, uint64_t>> deadlines_;
+  size_t without_index_ = 0;
+  // Serial numbers: the last one, the last with a ticket, and the last that was tried with
+  // `facts_`.
+  uint64_t added_ = 0, asked_ = 0, tried_ = 0;
+  decltype(barrier_facts_of({})) facts_;
   std::vector<Ended> ended_;
   uint64_t ticket_ = 0;          // the last one that was drawn
   Mono ask_at_ = Mono::never();  // the next one is due then

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,13 +20,16 @@ namespace raftcs::server {
 
 // A service that the program may read directly (direct_reads.hpp).
 struct EngineView {
+  struct Lag {
+    Index executed;    // the instance has all its entries up to this index
+    LogTime log_time;  // and up to this time
+  };
   ServiceNum num;
   std::string type;
   raftcs_status_t status = RAFTCS_ERR_BUSY;    // which means that it has no running instance yet
   std::shared_ptr<SharedInstance> instance{};  // null unless the status is OK
   std::shared_ptr<ReadFence> fence{};
-  Index executed{};    // the instance has all its entries up to this index
-  LogTime log_time{};  // and up to this time
+  std::optional<Lag> lag{};  // nullopt: it has all entries that the node has applied
   LoggedReplies logged{};
 };
 
@@ -33,10 +37,14 @@ struct EnginesView {
   raftcs_status_t status = RAFTCS_ERR_BUSY;  // of the node
   std::map<std::string, EngineView, std::less<>> engines;
   std::set<std::string, std::less<>> other_services;
-  uint64_t services_revision = 0;  // of those names
-  bool knows_services = false;     // none is missing because this node or the cluster is starting
-  bool may_read_time = true;       // an engine may read the time of day
+  std::map<ServiceNum, std::string> names;  // of the engines
+  // What the engines were last updated from, and a count of those updates.
+  uint64_t services_revision = 0, replicas_revision = 0, revision = 0;
+  bool has_joined = false, is_alone = false;
+  bool knows_services = false;  // none is missing because this node or the cluster is starting
+  bool may_read_time = true;    // an engine may read the time of day
   Index applied, committed;
+  LogTime applied_time;
   Mono lease_until;                 // until then, `committed` is a read index
   std::optional<Mono> fresh_as_of;  // all that was committed by then is at or before `fresh`
   Index fresh;

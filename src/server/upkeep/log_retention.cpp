@@ -26,12 +26,11 @@ bool LogRetention::knows_checkpoints() const {
          });
 }
 
-void LogRetention::turn() {
+void LogRetention::turn(uint64_t directory_bytes) {
   if (node_.identity.witness) return;
   awaits_sizes_ = awaits_sizes_ && !knows_checkpoints();
   raft::Retention retention;
-  for (const auto& [service, files] : node_.state_files)
-    if (files.kind == files::CheckpointKind::directory) retention.referenced_bytes += files.bytes;
+  retention.referenced_bytes = directory_bytes;
   const uint64_t size = awaits_sizes_ ? UINT64_MAX : retention.referenced_bytes;
   retention.absent_bytes = node_.options.absent_bytes.value_or(size);
   retention.entries_max = node_.options.bounds.absent_entries;

@@ -9,8 +9,8 @@ class LogRetention {
  public:
   LogRetention(NodeState& node, const raft::BootImage& image);
 
-  // Call before Raft's effects are taken.
-  void turn();
+  // Call before Raft's effects are taken, with the size of all services' own directories.
+  void turn(uint64_t directory_bytes);
   void measured(uint64_t free_bytes);  // the log thread's reply to LogJob::measures_space
 
  private:

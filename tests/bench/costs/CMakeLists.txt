@@ -10,6 +10,11 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
   set_tests_properties(costs PROPERTIES TIMEOUT 600 LABELS costs)
+  add_executable(growth_costs growth_costs.cpp)
+  target_link_libraries(growth_costs PRIVATE rcs_flags rcs_node_harness)
+  add_test(NAME growth_costs COMMAND ${Python3_EXECUTABLE} -B
+    ${CMAKE_CURRENT_SOURCE_DIR}/growth_costs.py $<TARGET_FILE:growth_costs>)
+  set_tests_properties(growth_costs PROPERTIES TIMEOUT 600 LABELS costs)
   find_package(Python3 COMPONENTS Interpreter REQUIRED)
   add_test(NAME kernel_costs COMMAND Python3::Interpreter -B
     ${CMAKE_CURRENT_SOURCE_DIR}/kernel_costs.py)

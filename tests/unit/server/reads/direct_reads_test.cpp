@@ -267,7 +267,7 @@ TEST_F(TimeOfDay, AReadOfALaggingInstanceHasTheTimeOfItsMinimumIndex) {
   write();
   // The follower's first view has both that index and the command after it.
   const server::EnginesView& lagging = view(follower_);
-  ASSERT_LT(lagging.engines.at("engine").executed, lagging.applied);
+  ASSERT_LT(lagging.engines.at("engine").lag.value().executed, lagging.applied);
   Ran ran;
   ASSERT_EQ(begin(follower_, bounded, &ran), RAFTCS_OK);
   EXPECT_GE(ran.reading.unix_ms, shown_ms);

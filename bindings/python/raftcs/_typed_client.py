@@ -348,11 +348,11 @@ class RemoteMethod:
     def _call_by_name(self, values: Sequence[Any], named: Mapping[str, Any]) -> Tuple[Any, int]:
         target = self._target
         known = target.known_call(self._name, values, named)
-        stub, payload = known or self._encode(self._describe(), values, named)
+        stub, payload = known or self._describe_and_encode(values, named)
         send = target.client.query if stub.is_query else target.client.submit
         reply = send(target.name, payload, **self._options)
         if reply.app_code in UNMATCHED and known:
-            newer, again = self._encode(self._describe(stub), values, named)
+            newer, again = self._encode(self._describe_after(stub), values, named)
             may_repeat = target.keeps_keys_unused or not self._options.get("name")
             if may_repeat and (newer.is_query, again) != (stub.is_query, payload):
                 return self._call_by_name(values, named)
@@ -360,7 +360,7 @@ class RemoteMethod:
             return stub.result(reply), reply.index
         except UndescribedField:
             try:
-                return target.reread(self._describe(stub), self._name, reply), reply.index
+                return target.reread(self._describe_after(stub), self._name, reply), reply.index
             except errors.RaftcsError as error:  # its outcome is not that of the call
                 raise stub.bad_result(reply) from error
 
@@ -373,12 +373,12 @@ class RemoteMethod:
         reply = await send(target.name, payload, **self._options_for(stub, values, named))
         # Sending it again could put it after a later command, so only the next call benefits.
         if reply.app_code in UNMATCHED and not target.is_declared:
-            target.learn(await self._describe(stub), self._name)
+            target.learn(await self._describe_after(stub), self._name)
         try:
             result = stub.result(reply)
         except UndescribedField:
             try:
-                result = target.reread(await self._describe(stub), self._name, reply)
+                result = target.reread(await self._describe_after(stub), self._name, reply)
             except errors.RaftcsError as error:
                 raise stub.bad_result(reply) from error
         return (result, reply.index) if with_index else result
@@ -388,10 +388,24 @@ class RemoteMethod:
         stub = self._target.learn(description, self._name)
         return stub, stub.encode(values, named)
 
-    def _describe(self, called: Optional[Stub] = None) -> Any:
-        """After a command, this asks the leader, whose code has given the reply."""
+    def _describe_and_encode(self, values: Sequence[Any],
+                             named: Mapping[str, Any]) -> Tuple[Stub, bytes]:
+        description = self._describe()
+        try:
+            return self._encode(description, values, named)
+        except Refused:
+            stub = self._target.stubs.get(self._name)
+            if stub is not None and stub.is_query:
+                raise
+        return self._encode(self._describe(of_commands=True), values, named)
+
+    def _describe_after(self, called: Stub) -> Any:
+        return self._describe(of_commands=not called.is_query)
+
+    def _describe(self, of_commands: bool = False) -> Any:
+        """Commands run the leader's code, and queries may go to a member with other code."""
         options = {key: value for key, value in self._options.items() if key in READ_OPTIONS}
-        if called and not called.is_query and _takes_declaration(self._target.client.query):
+        if of_commands and _takes_declaration(self._target.client.query):
             options["_declared"] = _OF_COMMANDS
         return self._target.client.query(self._target.name, DESCRIBE, **options)
 

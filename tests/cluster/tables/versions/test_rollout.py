@@ -175,6 +175,11 @@ class Remote(NewerLeader):
                                      Idempotency_Key=key)
                 self.assertEqual(answer.json(), {'result': 5})
 
+    def test_a_command_by_name_that_only_the_leader_can_take(self):
+        client = self.cluster.connect(2)
+        self.assertEqual(client.service('rolled').add_method(5), 5)
+        self.assertEqual(client.service('rolled').add_argument(5, extra=1), 5)
+
     def test_prepared_call(self):
         lib = ctypes.CDLL(str(BUILD / 'libraftcs.so'))
         lib.raftcs_call_prepare.restype = ctypes.c_void_p

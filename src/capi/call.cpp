@@ -109,7 +109,7 @@ Result<tables::Signature> signature_in(const Reply& description, std::string_vie
 
 // Even a command gets the signature of the code that answers queries. On an embedded node that is
 // the program's own code, whose names the program uses. DeclaredCalls adapts it to the leader's.
-Result<tables::Signature> find_signature(raftcs_call* call, const Description& description) {
+Result<tables::Signature> find_signature(raftcs_call* call, Description& description) {
   RCS_ASSIGN(operation, builtin::find_operation(call->service, call->method, description.reply));
   call->builtin = operation;
   if (operation != nullptr) {
@@ -118,10 +118,11 @@ Result<tables::Signature> find_signature(raftcs_call* call, const Description& d
   }
   auto own = signature_in(description.reply, call->method);
   if (own || own.status().code() != RAFTCS_ERR_NOT_FOUND || description.is_stale) return own;
-  auto leaders = signature_in(call->target->invoke({.is_query = true,
-                                                    .payload = tables::kDescribeQuery,
-                                                    .declaration = DeclaredCalls::kOfCommands}),
-                              call->method);
+  const Reply of_leader = call->target->invoke({.is_query = true,
+                                                .payload = tables::kDescribeQuery,
+                                                .declaration = DeclaredCalls::kOfCommands});
+  description.is_stale = of_leader.is_retriable;  // the leader may have the method
+  auto leaders = signature_in(of_leader, call->method);
   if (leaders && leaders->method.kind == tables::Method::Kind::command) return leaders;
   return own;
 }
@@ -135,7 +136,7 @@ Status preparation_error(raftcs_call* call, const Description& description, cons
 }
 
 Status describe(raftcs_call* call) {
-  const Description description = call->target->describe();
+  Description description = call->target->describe();
   if (const Status& asked = description.reply.status; !asked.is_ok())
     return preparation_error(call, description, asked);
   auto signature = find_signature(call, description);

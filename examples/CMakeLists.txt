@@ -23,6 +23,9 @@ target_link_libraries(poll_loop PRIVATE raftcs::raftcs)
 add_executable(embedded_server embedded_server.c tickets.c)
 target_link_libraries(embedded_server PRIVATE raftcs::raftcs)
 
+add_executable(mirror mirror/mirror.c)
+target_link_libraries(mirror PRIVATE raftcs::raftcs)
+
 raftcs_add_plugin(tickets tickets.c)
 
 raftcs_add_plugin(bank bank.c)

@@ -69,6 +69,10 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/native_tasks.py)
   set_tests_properties(documents_native_tasks PROPERTIES TIMEOUT 600 LABELS "documents;full"
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER}")
+  add_test(NAME documents_mirror
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror.py)
+  set_tests_properties(documents_mirror PROPERTIES TIMEOUT 600 LABELS "documents;full"
+    ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
   add_test(NAME documents_python_page
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/python_page.py)
   set_tests_properties(documents_python_page PROPERTIES TIMEOUT 600 LABELS "documents;full"

@@ -1,5 +1,6 @@
 """embedding.py: runs the examples of the pages on embedding and debugging."""
 import os
+import re
 import shutil
 import subprocess
 import unittest
@@ -8,6 +9,7 @@ from pathlib import Path
 from pages import BUILD, CC, ROOT, Page, blocks, run, tool
 
 WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
+EMBEDDING = 'docs/extend/embedding.md'
 DEBUGGING = 'docs/extend/debugging.md'
 
 
@@ -19,12 +21,21 @@ class Embedding(Page):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=90)
 
     def test_three_nodes(self) -> None:
-        section = ('docs/extend/embedding.md', 'Three nodes in one program')
+        section = (EMBEDDING, 'Three nodes in one program')
         self.write('nodes.c', blocks(*section, 'c')[0])
         self.write('raftcs.pc', 'Name: raftcs\nDescription: built\nVersion: 0\n'
                    f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -Wall {WERROR}\n')
         done = self.shell(blocks(*section, 'sh')[0])
         self.assertEqual((done.returncode, done.stdout), (0, 'take 1\ntake 2\nlast 2\n'))
+
+    def test_the_excerpts_are_from_the_example(self) -> None:
+        source = ' '.join(Path(ROOT, 'examples/mirror/mirror.c').read_text('utf-8').split())
+        page = Path(ROOT, EMBEDDING).read_text('utf-8')
+        excerpts = set(re.findall(r'^```c\n(.*?)^```', page, flags=re.S | re.M))
+        excerpts -= set(blocks(EMBEDDING, 'Three nodes in one program', 'c'))
+        self.assertTrue(excerpts)
+        for excerpt in excerpts:
+            self.assertIn(' '.join(excerpt.split()), source)
 
     def record_a_command_and_break_the_plugin(self) -> None:
         source = Path(ROOT, 'examples/tickets.c').read_text('utf-8')

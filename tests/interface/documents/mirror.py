@@ -199,6 +199,8 @@ class Mirror(unittest.TestCase):
         self.assertGreater(snapshots[lagging.node], 0)
 
     def test_a_boot_alone_keeps_files_that_are_newer_than_the_replica(self):
+        # Alone, a node can lack its last write, so that one changes nothing.
+        self.write(self.members[0], 'put motd hello')
         member, other, lagging = self.leader_first()
         lagging.stop()
         for line in 'put motd newer', 'put added yes':

@@ -19,6 +19,9 @@ constexpr bool round_trips() {
       for (size_t earlier = 0; earlier < at; ++earlier)
         if (values[earlier] == values[at]) return false;
     return true;
+  } else if constexpr (kIs<T, std::chrono::duration> || kIs<T, std::chrono::time_point>) {
+    // The others cannot hold each stored value, and then reading fails.
+    return std::is_same_v<T, std::chrono::nanoseconds> || std::is_same_v<T, std::chrono::sys_days>;
   } else if constexpr (Record<T>) {
     return PlainStruct<T> && round_trips<decltype(std::declval<T&>().raftcs_fields())>();
   } else if constexpr (Tuple<T>) {

@@ -38,6 +38,8 @@ using raftcs::detail::typed::round_trips;
 static_assert(round_trips<std::tuple<Later, Named, std::optional<raftcs::Timestamp>>>());
 static_assert(!round_trips<Capped>() && !round_trips<std::vector<Aliased>>());
 static_assert(!round_trips<std::set<double>>() && !round_trips<std::map<int, int>>());
+static_assert(round_trips<std::tuple<std::chrono::nanoseconds, std::chrono::sys_days>>());
+static_assert(!round_trips<std::chrono::sys_seconds>() && !round_trips<std::chrono::seconds>());
 
 template <class Row>
 struct Ledger {
@@ -110,7 +112,35 @@ void equals_the_loop(raftcs::Harness<T>& ledger) {
       }
 }
 
+template <class Span>
+struct Laps {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.laps"};
+  raftcs::Table<int64_t, Span> rows;
+  RAFTCS_TABLES(rows)
+
+  void add(raftcs::Context&) { rows[1] = Span(1); }
+  int64_t count() const { return std::ssize(rows.scan().page(1)); }
+  static constexpr std::tuple kMethods{raftcs::Method<&Laps::add>("add"),
+                                       raftcs::Method<&Laps::count>("count")};
+};
+
+inline void fails_at_an_unreadable_row() {
+  using Fine = Laps<std::chrono::nanoseconds>;
+  using Coarse = Laps<std::chrono::seconds>;
+  raftcs::Harness<Fine> fine;
+  fine.call<&Fine::add>();
+  auto coarse = fine.deploy<Coarse>();
+  bool has_failed = false;
+  try {
+    (void)coarse.call<&Coarse::count>();
+  } catch (const std::exception& error) {
+    has_failed = std::string_view(error.what()).find("does not fit") != std::string_view::npos;
+  }
+  CHECK(has_failed);
+}
+
 inline void run_all() {
+  fails_at_an_unreadable_row();
   using First = Ledger<Account>;
   raftcs::Harness<First> ledger;
   ledger.call<&First::deposit>(3);

@@ -163,6 +163,11 @@ void ChangeWatches::report_unlisted(Watch* watch, const NamedService& service, I
           std::format("this program watches table '{}' of service '{}', which has no such "
                       "table. Correct the name, unless a later deployment adds the table",
                       name, watched.filter.service));
+  if (watch->phase == Watch::Phase::starting && service.kind == NamedService::Kind::missing)
+    warn_(
+        std::format("this program watches the tables of service '{}', which does not exist. "
+                    "Correct the name, unless the service is created later",
+                    watched.filter.service));
   watch->phase = Watch::Phase::listing;
   watch->service = service.num;
   watch->code = service.code;

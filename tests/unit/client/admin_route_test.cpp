@@ -145,7 +145,7 @@ TEST(ClientAdmin, ArgumentsOverTheLimitEndTheCall) {
                      0,
                      {},
                      Engine::Call::Kind::admin,
-                     named ? kA : ""},
+                     Routing::by_options, named ? kA : ""},
                     w.now);
       const LinkId a = w.link_to(kA);
       if (w.get_hello(a)) w.give(a, w.welcome_of(a));

@@ -200,7 +200,7 @@ class World {
              Mono deadline = Mono::never()) {
     engine.call(
         {s, op, op + 1'000, "status", {}, deadline, {}, 0, {},
-         Engine::Call::Kind::admin, endpoint},
+         Engine::Call::Kind::admin, Routing::by_options, endpoint},
         now);
     pump();
   }

@@ -161,6 +161,8 @@ TEST_F(ChangeWatchesTest, FollowsTheNameOfTheService) {
     EXPECT_EQ(next_kind(), kind);
     EXPECT_EQ(next_kind(), std::nullopt);
   }
+  ASSERT_EQ(warnings_.size(), 1U);
+  EXPECT_TRUE(warnings_[0].contains("service 's', which does not exist"));
 }
 
 TEST_F(ChangeWatchesTest, WaitsUntilTheReplicaCanBeRead) {

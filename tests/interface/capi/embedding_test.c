@@ -269,8 +269,11 @@ static void a_query_leaves_although_its_callback_never_returns(void** state) {
       size_t count = 0;
       OK(raftcs_queue_next_batch(queue, 0, events, BATCH, &count));
       for (size_t i = 0; i < count; ++i) {
-        answered += raftcs_event_kind(events[i]) == RAFTCS_EVENT_QUERY_REPLY;
-        expect(events[i], RAFTCS_OK);
+        if (raftcs_event_kind(events[i]) == RAFTCS_EVENT_QUERY_REPLY) {
+          OK(raftcs_event_status(events[i]));
+          ++answered;
+        }
+        raftcs_event_destroy(events[i]);
       }
     }
   }

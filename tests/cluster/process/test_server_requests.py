@@ -229,7 +229,10 @@ class OneServer(suite.Suite):
         again = self.raw(node)
         again.hello()
         self.assertEqual(again.go_on(session, proof)[0], suite.CONTINUED)
-        self.assertEqual([again.receive(73)[2:] for _ in range(3)], first)
+        second = [again.receive(73)[2:] for _ in range(3)]
+        self.assertEqual([push[:3] for push in second], [push[:3] for push in first])
+        for earlier, later in zip(first, second):  # the leader's applied index is not stored
+            self.assertGreaterEqual(later[3], earlier[3])
         times = [push[2] for push in first]
         self.assertEqual(times, sorted(times))
         self.assertGreater(times[0], 0)

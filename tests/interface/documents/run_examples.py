@@ -33,7 +33,9 @@ WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 class SeatsPage(Page):
     def run_with_seats(self, commands: str) -> str:
         """Starts the README's service as the README does, and then runs the commands."""
-        self.write('seats.py', blocks('README.md', 'A service', 'python')[0])
+        self.write('seats.c', blocks('README.md', 'A service', 'c')[0])
+        self.write('raftcs.pc', 'Name: raftcs\nDescription: x\nVersion: 0\n'
+                   f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -Wall -Wextra {WERROR}\n')
         free = set(cluster.free_ports(100))
         first = min(port for port in free if free.issuperset(range(port, port + 10)))
         ports = {'7001': first, '7080': first + 9}  # the gateway follows three ports of each node
@@ -41,7 +43,7 @@ class SeatsPage(Page):
                         blocks('README.md', 'A service', 'sh')[0] + commands)
         path = tool('') + os.pathsep + os.environ['PATH']
         return run(['bash', '-ec', "trap 'kill $!; wait' EXIT\n" + script], cwd=self.folder,
-                   env={**self.environment(), 'PATH': path, 'PYTHONDONTWRITEBYTECODE': '1'})
+                   env={**self.environment(), 'PATH': path, 'PKG_CONFIG_PATH': self.folder})
 
 
 class Http(SeatsPage):
@@ -55,7 +57,16 @@ class Http(SeatsPage):
 
 class Readme(SeatsPage):
     def test_seats(self) -> None:
-        self.assertIn('"ann"\n', self.run_with_seats(''))
+        seats = 'raftcs -e 127.0.0.1:7001 invoke seats'
+        self.write('main.c', blocks('README.md', 'Its C client', 'c')[0])
+        said = self.run_with_seats(f'''{seats} owner A2
+            sed -i -E 's/(127.0.0.1):[0-9]+/\\1:7001/' main.c
+            cc main.c $(pkg-config --cflags --libs raftcs)
+            ./a.out
+            ./a.out || {seats} owner A2
+            ''')
+        self.assertIn('"ann"\n', said)
+        self.assertIn('held\ntaken\n"bob"\n', said)
 
     def test_shell(self):
         """A cluster of one, by hand: the daemon and the command line."""
@@ -71,8 +82,9 @@ class Readme(SeatsPage):
         self.assertIn('blue', out)
         self.assertIn('leader', out)
 
-    def test_c(self):
-        service = self.write('services/seats.run', blocks('README.md', 'A service', 'python')[0])
+    def test_the_c_client_calls_the_python_service(self):
+        python = blocks('README.md', 'Other languages', 'python')[0]
+        service = self.write('services/seats.run', python)
         os.chmod(service, 0o755)
         self.enterContext(mock.patch.dict(os.environ, self.environment(),
                                           PYTHONDONTWRITEBYTECODE='1'))

@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(ROOT, 'bindings/gen'))
 from kv_commands import REFUSALS  # noqa: E402  (needs the path above)
 
 STRING = r'"(?:[^"\\]|\\.)*"'
-STATUS = re.compile(r'\{RAFTCS_\w+,\s*"(\w+)",\s*(\w+),\s*(\w+),\s*(' + STRING + r')\}')
+STATUS = re.compile(r'\{RAFTCS_\w+,\s*"(\w+)",\s*(\w+),\s*(\w+),\s*((?:' + STRING + r'\s*)+)\}')
 METRIC = re.compile(r'\b(?:family|gauge|counter|histogram|write_outcomes)\((?:w,\s*)?"(\w+)",\s*'
                     rf'(?:"(gauge|counter|histogram)",\s*)?((?:{STRING}\s*)+)[,)]')
 VERB = re.compile(r'^      \{"(\w+)", Needs::(\w+), (?:true|false),', re.M)

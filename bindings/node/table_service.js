@@ -123,10 +123,8 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance).filter((each) => !isTask(each));
   const tasks = tasksOf(instance);
   const methodTexts = [...methods, ...tasks].map(declareMethod);
-  // A client sends no trailing defaults. The library would drop a passed one that is zero or empty.
-  const ifSet = (value) => (value && (value.items ?? value).length !== 0 ? value : undefined);
   for (const each of methods) {
-    const sent = spellFields(each.arguments.map((x) => ({ ...x, default: ifSet(x.default) })));
+    const sent = spellFields(each.arguments);
     each.declaration =
       Buffer.from(`${each.keyword} ${each.name}(${sent}) -> ${spell(each.result)}\0`);
   }

@@ -70,6 +70,15 @@ class TableCluster(Members):
         self.clients.append(raftcs.Client(settings))
         return self.clients[-1]
 
+    def lead(self, node):
+        def leads():
+            if self.leader() == node:
+                return True
+            self.cli('leader', 'transfer', node)
+            return False
+
+        self.wait(f'node {node} leads', leads)
+
     def code(self, node, service):
         return next(each['code'] for each in self.status(node)['services']
                     if each['name'] == service)

@@ -26,6 +26,11 @@ type newerPut struct {
 	Count *int64
 }
 
+type zeroCountPut struct {
+	Item  newerItem
+	Count int64 `default:"0"`
+}
+
 type newerTake struct {
 	Count int64 `default:"1"`
 }
@@ -38,6 +43,9 @@ func callShelf(client *raftcs.Client, line string) (string, error) {
 	case "older":
 		put := service.TableCommand[olderPut, []olderItem](shelf, "put", nil)
 		return *must(put.Call(ctx, client, olderPut{olderItem{&ann}}))[0].Owner, nil
+	case "zero count":
+		put := service.TableCommand[zeroCountPut, []newerItem](shelf, "put", nil)
+		return *must(put.Call(ctx, client, zeroCountPut{args.Item, 0}))[0].Holder, nil
 	case "take":
 		_, err := service.TableCommand[none, olderItem](shelf, "take", nil).Call(ctx, client, none{})
 		return "taken", err
@@ -59,7 +67,11 @@ func callShelf(client *raftcs.Client, line string) (string, error) {
 }
 
 func runShelfClients(endpoint string) {
-	client := must(raftcs.Open(raftcs.Options{Endpoints: []string{endpoint}}))
+	options := raftcs.Options{Endpoints: []string{endpoint}}
+	if len(os.Args) > 2 {
+		options.Settings = map[string]string{"client.reads_from": os.Args[2]}
+	}
+	client := must(raftcs.Open(options))
 	defer client.Close()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		answer, err := callShelf(client, lines.Text())

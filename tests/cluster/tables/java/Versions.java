@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Scanner;
 import org.raftcs.Client;
+import org.raftcs.ClientOptions;
 import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Status;
@@ -27,6 +28,11 @@ final class Versions {
         @Command({"item", "count"}) List<Item> put(Item item, @Default("1") Long count);
     }
 
+    @Service("org.test.shelf")
+    interface ZeroCount {
+        @Command({"item", "count"}) List<Newer.Item> put(Newer.Item item, @Default("0") long count);
+    }
+
     private static String answer(Client client, String line) {
         Older older = Services.proxy(client, Older.class);
         if (line.equals("older")) {
@@ -35,13 +41,20 @@ final class Versions {
             return older.take().toString();
         }
         var item = new Newer.Item(Optional.of("bob"), line.equals("level") ? 2 : 7);
+        if (line.equals("zero count")) {
+            return Services.proxy(client, ZeroCount.class).put(item, 0).get(0).holder().get();
+        }
         Long count = Map.of("count", 2L, "passed default", 1L).get(line);
         var items = Services.proxy(client, Newer.class).put(item, count);
         return items.get(0).holder().get() + " " + items.get(0).level() + " " + items.size();
     }
 
     public static void main(String[] arguments) {
-        try (Client client = new Client(arguments[0]); Scanner lines = new Scanner(System.in)) {
+        ClientOptions options = ClientOptions.of(arguments[0]);
+        if (arguments.length > 1) {
+            options = options.withSetting("client.reads_from", arguments[1]);
+        }
+        try (Client client = new Client(options); Scanner lines = new Scanner(System.in)) {
             while (lines.hasNextLine()) {
                 try {
                     System.out.println(answer(client, lines.nextLine()));

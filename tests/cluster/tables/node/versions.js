@@ -22,6 +22,12 @@ class Newer {
   echo = query({ args: { items: Nested }, result: Nested }, () => {});
 }
 
+class ZeroCount {
+  static service = { id: 'org.test.shelf' };
+  put = command({ args: { item: NewerItem, count: field('int', { default: 0 }) },
+    result: ['list', NewerItem] }, () => {});
+}
+
 async function answer(client, named, line) {
   const older = client.service(Older);
   if (line === 'older') return (await older.put({ item: { owner: 'ann' } }))[0].owner;
@@ -31,6 +37,9 @@ async function answer(client, named, line) {
     return `${Object.keys(item)} ${item.owner}`;
   }
   const item = { holder: 'bob', level: line === 'level' ? 2 : 7 };
+  if (line === 'zero count') {
+    return (await client.service(ZeroCount).put({ item, count: 0 }))[0].holder;
+  }
   if (line === 'sync') {
     const [, echoed] = client.serviceSync(Newer).echo({ items: { a: [1, item] } }).get('a');
     return `${echoed.holder} ${echoed.level}`;
@@ -46,7 +55,9 @@ function describeError(error) {
 }
 
 async function main() {
-  const client = await Client.connect({ 'client.endpoints': process.argv[2] });
+  const [endpoints, member] = process.argv.slice(2);
+  const client = await Client.connect(
+    { 'client.endpoints': endpoints, ...(member && { 'client.reads_from': member }) });
   const named = client.service('shelf');
   for await (const line of createInterface({ input: process.stdin })) {
     console.log(await answer(client, named, line).catch(describeError));

@@ -2,7 +2,7 @@
 
 use raftcs::live::Watchable;
 use raftcs::tables::{Answer, Context, Harness, Table, TableService};
-use raftcs::{status, Client, Outcome};
+use raftcs::{status, Client, Options, Outcome};
 
 crate::tests![a_harness_adapts_an_older_client];
 
@@ -27,11 +27,21 @@ raftcs::table_service! {
     shared_query echo(item: NewerItem) -> NewerItem;
 }
 
+raftcs::table_service! {
+    struct ZeroCount { puts: Table<i64, String> }
+    client ZeroCountClient;
+    command put(item: NewerItem, count: i64 = 0) -> Vec<NewerItem>;
+}
+
 impl TableService for Older {
     const ID: &'static str = "org.test.shelf";
 }
 
 impl TableService for Newer {
+    const ID: &'static str = "org.test.shelf";
+}
+
+impl TableService for ZeroCount {
     const ID: &'static str = "org.test.shelf";
 }
 
@@ -59,6 +69,12 @@ impl Newer {
     }
 }
 
+impl ZeroCount {
+    fn put(&mut self, _: &mut Context, item: NewerItem, _: i64) -> Answer<Vec<NewerItem>> {
+        Ok(vec![item])
+    }
+}
+
 fn a_harness_adapts_an_older_client() -> raftcs::Result<()> {
     let older = OlderClient::new(&Harness::new::<Newer>()?);
     let ann = || OlderItem { owner: Some("ann".into()) };
@@ -79,12 +95,19 @@ fn answer(client: &Client, line: &str) -> raftcs::Result<String> {
         _ => (7, None),
     };
     let bob = NewerItem { holder: Some("bob".into()), level };
+    if line == "zero count" {
+        return Ok(ZeroCountClient::new(client).put(bob, 0).wait()?.remove(0).holder.unwrap());
+    }
     let items = NewerClient::new(client).put(bob, count).wait()?;
     Ok(format!("{} {} {}", items[0].holder.as_ref().unwrap(), items[0].level, items.len()))
 }
 
 pub fn run() -> raftcs::Result<()> {
-    let client = Client::open(&std::env::args().nth(1).unwrap())?;
+    let mut options = Options::new(&std::env::args().nth(1).unwrap());
+    if let Some(member) = std::env::args().nth(2) {
+        options = options.set("client.reads_from", member);
+    }
+    let client = options.open()?;
     for line in std::io::stdin().lines() {
         match answer(&client, &line.unwrap()) {
             Ok(text) => println!("{text}"),

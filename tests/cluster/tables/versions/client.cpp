@@ -36,10 +36,19 @@ struct Newer : Shelf {
                                        raftcs::Method<&Newer::take>("take", "count = 1")};
 };
 
+struct ZeroCount : Shelf {
+  std::vector<NewerItem> put(raftcs::Context&, NewerItem item, int64_t count);
+  static constexpr std::tuple kMethods{raftcs::Method<&ZeroCount::put>("put", "item", "count = 0")};
+};
+
 static std::string answer(raftcs::Client& client, const std::string& line) try {
   const raftcs::Proxy<Older> older(client);
   if (line == "older") return older.call<&Older::put>(OlderItem{"ann"}).at(0).owner.value();
   if (line == "take") return older.call<&Older::take>().owner.value();
+  if (line == "zero count") {
+    const raftcs::Proxy<ZeroCount> zero_count(client);
+    return zero_count.call<&ZeroCount::put>(NewerItem{"bob"}, 0).at(0).holder.value();
+  }
   const raftcs::Proxy<Newer> newer(client);
   if (line == "passed default") return newer.call<&Newer::take>(1).owner.value();
   const auto count = line == "count" ? std::optional<int64_t>(2) : std::nullopt;
@@ -54,10 +63,11 @@ static std::string answer(raftcs::Client& client, const std::string& line) try {
   return error.status() == RAFTCS_ERR_MALFORMED && is_applied ? "malformed applied" : error.what();
 }
 
-int main(int, char** arguments) {
+int main(int count, char** arguments) {
   raftcs::PumpThread pump;
   raftcs::Config config;
   config.set("client.endpoints", arguments[1]);
+  if (count > 2) config.set("client.reads_from", arguments[2]);
   raftcs::Client client(config, pump);
   client.open();
   for (std::string line; std::getline(std::cin, line);)

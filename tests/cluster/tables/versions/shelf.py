@@ -42,6 +42,7 @@ VERSIONS = {
     'older': ('owner: Optional[str]', ''),
     'newer': (HOLDER + 'level: int = 7', ', count: int = 1'),
     'zero_defaults': (HOLDER + 'level: int = 0', ', count: int = 0'),
+    'zero_count': (HOLDER + 'level: int = 7', ', count: int = 0'),
     'no_count': ('owner: Optional[str]; level: int = 7', ''),
     'other_defaults': (HOLDER + 'level: int = 9; day: date = date.max', ', count: int = 3'),
     'reordered': ('extra: object = None; owner: Optional[str] = None', ''),

@@ -38,15 +38,6 @@ class Programs(TableCluster):
         self.embedded[node] = program
         self.servers[node] = self.server(node).start()
 
-    def lead(self, node):
-        def leads():
-            if self.leader() == node:
-                return True
-            self.cli('leader', 'transfer', node)
-            return False
-
-        self.wait(f'node {node} leads', leads)
-
     def results(self, node, number=signal.SIGUSR1):
         server = self.servers[node]
 
